@@ -92,13 +92,13 @@ microbench: ## run the benchmarks of individual packages
 
 sim: ## inject faults into simulated clusters (RUNS, SEED, REPLICATED=false, LOG=true)
 	$(GO) test ./test/sim/replay -run TestSeeds -v -count=1 -timeout 0 -args -runs=$(RUNS) -seed=$(SEED) -chance=$(CHANCE) -replicated=$(REPLICATED) -log=$(LOG)
-	$(GO) test ./test/cluster -run TestBackupsEndWhateverHappens -count=1 -timeout 0 -args -backup-runs=$(RUNS)
+	$(GO) test ./internal/controller/runner/backuprunner -run TestBackupsUnderRandomFaults -count=1 -timeout 0 -args -backup-runs=$(RUNS)
 
 torture: build ## inject faults on real file pools and verify the data (root; DURATION, SEED, STORE=sqlite)
 	$(GO) test ./test/torture -run TestFilePools -v -count=1 -timeout 0 -args -duration=$(DURATION) -seed=$(SEED) -store=$(STORE)
 
 explore: ## run the property tests with new random cases instead of fixed seeds
-	HOLDFAST_EXPLORE=1 $(GO) test -count=1 $$(grep -rl --include=main_test.go 'fixed.Cases' internal | xargs -n1 dirname | sed 's,^,./,')
+	HOLDFAST_EXPLORE=1 $(GO) test -count=1 $$(grep -rl --include=main_test.go 'fixedseed.Cases' internal | xargs -n1 dirname | sed 's,^,./,')
 
 fuzz: ## run every fuzz test for FUZZTIME
 	@for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do \

@@ -10,7 +10,7 @@ trap 'rm -rf "$profiles"' EXIT
 
 "$go" test -vet=off -timeout 25m -coverpkg=./api/...,./client/...,./cmd/...,./internal/... \
 	-coverprofile="$profiles/main" ./api/... ./client/... ./cmd/... ./internal/... \
-	./test/api/... ./test/cluster/... ./test/guide ./test/sim ./test/web | { grep -v 'coverage:' || true; }
+	./test/api/... ./test/guide ./test/integration/... ./test/sim ./test/web | { grep -v 'coverage:' || true; }
 (cd k8s && "$go" test -vet=off -coverpkg=./cmd/...,./internal/... -coverprofile="$profiles/k8s" ./... |
 	{ grep -v 'coverage:' || true; })
 

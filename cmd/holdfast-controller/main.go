@@ -113,7 +113,7 @@ func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (se
 		}
 		cfg.Archives = append(cfg.Archives, backups)
 	}
-	cfg.TokenFile, cfg.HA = c.Access.TokenFile, c.DB.IsRemote() || dbconfig.MemberDir(c).Present()
+	cfg.TokenFile, cfg.HA = c.Access.TokenFile, c.DB.IsRemote() || dbconfig.MemberDir(c).IsMember()
 	cfg.InKubernetes = strings.HasPrefix(c.DB.URL, "k8s")
 	cfg.InPod = os.Getenv("KUBERNETES_SERVICE_HOST") != ""
 	if cfg.Open, err = dbconfig.Opener(c, log); err != nil {

@@ -176,7 +176,7 @@ func TestAdoptLinstorExport(t *testing.T) {
 	if code, out, errOut := runCommand(t, "adopt", "inspect", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
 		t.Errorf("inspect: exit code %d\n%s%s", code, out, errOut)
 	}
-	if code, out, errOut := runCommand(t, dbArgs("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will give the nodes no orders yet") {
+	if code, out, errOut := runCommand(t, dbArgs("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will start in safe mode") {
 		t.Errorf("import: exit code %d\n%s%s", code, out, errOut)
 	}
 	writeJournalEntry(t, filepath.Join(dir, "a.db"))

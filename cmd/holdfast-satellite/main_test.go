@@ -35,7 +35,7 @@ func TestExitCodes(t *testing.T) {
 		"status":          {[]string{"status", "--set", "satellite.state_directory=" + dir}, daemon.ExitOK, "Cluster:   none yet"},
 		"options first":   {[]string{"--set", "satellite.state_directory=" + dir, "status"}, daemon.ExitOK, "Cluster:   none yet"},
 		"truncated token": {[]string{"join", "hfjoin1-abc"}, daemon.ExitCritical, "copy all of it"},
-		"services":        {[]string{"reactor", "stats"}, daemon.ExitUsage, "no command"},
+		"services":        {[]string{"reactor", "stats"}, daemon.ExitUsage, "unknown command"},
 		"leave":           {[]string{"leave", "-c", t.TempDir(), "--set", "satellite.state_directory=" + dir}, daemon.ExitOK, "has left its cluster"},
 		"extra argument":  {[]string{"leave", "now"}, daemon.ExitUsage, "join [TOKEN]"},
 		"port in use":     {[]string{"-c", t.TempDir(), "--set", "satellite.state_directory=" + dir, "--bind-address", busy.Addr().String()}, daemon.ExitNetwork, ""},

@@ -9,14 +9,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// patience is how long, in the cluster's own time, a test waits for something that
-// happens by itself.
-const patience = 30 * time.Minute
+// awaitTimeout is how long, in simulated time, a test waits for background work.
+const awaitTimeout = 30 * time.Minute
 
-// await waits until an object is as wanted.
-func await[T any](e *env, path string, good func(T) bool) (T, error) {
+// await waits until the object at path satisfies cond, and returns its last value.
+func await[T any](e *env, path string, cond func(T) bool) (T, error) {
 	e.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), awaitTimeout)
 	defer cancel()
 	var last T
 	err := e.Controller().Engine().Await(ctx, func(*model.World) bool {
@@ -26,10 +25,10 @@ func await[T any](e *env, path string, good func(T) bool) (T, error) {
 			return false
 		}
 		last = v
-		return good(v)
+		return cond(v)
 	})
 	if err != nil {
-		return last, fmt.Errorf("%s stays %+v", path, last)
+		return last, fmt.Errorf("timed out waiting for %s; last value: %+v", path, last)
 	}
 	return last, nil
 }

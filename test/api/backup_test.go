@@ -16,24 +16,25 @@ import (
 
 const s3Remote = `{"remote_name":"S3r","endpoint":"http://s3","bucket":"b","region":"r","access_key":"AKIAHUSH","secret_key":"hushhush"}`
 
-// TestRemotes: what is made can be changed and deleted, and no answer has a secret.
+// TestRemotes creates, modifies and deletes remotes, and checks that no response contains a secret.
 func TestRemotes(t *testing.T) {
 	run(t, 0, func(e *env) {
 		if r := e.send("POST", "/v1/remotes/s3", s3Remote); r.first().RetCode.Number() != v1.FailNotFoundCryptKey.Number() {
 			t.Errorf("without a master passphrase: %s", r.body)
 		}
-		e.ok("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
-		e.ok("POST", "/v1/remotes/s3", s3Remote)
-		e.ok("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com","passphrase":"hushhush","cluster_id":"id"}`)
-		e.ok("POST", "/v1/remotes/ebs", `{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"AKIAHUSH","secret_key":"hushhush"}`)
-		e.ok("PUT", "/v1/remotes/s3/s3R", `{"bucket":"c"}`)
+		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
+		e.mustSend("POST", "/v1/remotes/s3", s3Remote)
+		e.mustSend("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com","passphrase":"hushhush","cluster_id":"id"}`)
+		e.mustSend("POST", "/v1/remotes/ebs", `{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"AKIAHUSH","secret_key":"hushhush"}`)
+		e.mustSend("PUT", "/v1/remotes/s3/s3R", `{"bucket":"c"}`)
 		for _, path := range []string{"/v1/remotes", "/v1/remotes/s3", "/v1/remotes/linstor", "/v1/remotes/ebs", "/v1/journal", "/v1/controller/properties"} {
-			if body := string(e.ok("GET", path, "").body); strings.Contains(strings.ToLower(body), "hush") {
-				t.Errorf("%s shows a secret: %s", path, body)
+			if body := string(e.mustSend("GET", path, "").body); strings.Contains(strings.ToLower(body), "hush") {
+				t.Errorf("%s exposes a secret: %s", path, body)
 			}
 		}
-		all := into[v1.RemoteList](e.ok("GET", "/v1/remotes", ""))
-		if len(all.S3Remotes) != 1 || all.S3Remotes[0].Bucket != "c" || all.LinstorRemotes[0].URL != "http://far.example.com:3370" || all.EbsRemotes[0].Region != "eu-central-1" {
+		all := decode[v1.RemoteList](e.mustSend("GET", "/v1/remotes", ""))
+		s3Modified := len(all.S3Remotes) == 1 && all.S3Remotes[0].Bucket == "c"
+		if !s3Modified || all.LinstorRemotes[0].URL != "http://far.example.com:3370" || all.EbsRemotes[0].Region != "eu-central-1" {
 			t.Errorf("remotes = %+v", all)
 		}
 		for call, code := range map[string]v1.Code{
@@ -52,9 +53,9 @@ func TestRemotes(t *testing.T) {
 			`DELETE /v1/remotes/s3r/backups`:                                     v1.FailInvalidRequest,
 			`DELETE /v1/remotes/s3r/backups?timestamp=soon&dryrun=true`:          v1.FailInvalidTimeParam,
 		} {
-			words := append(strings.SplitN(call, " ", 3), "")
-			if got := e.send(words[0], words[1], words[2]).first(); got.RetCode.Number() != code.Number() || got.Cause == "" || got.Correction == "" {
-				t.Errorf("%s answered %+v", call, got)
+			parts := append(strings.SplitN(call, " ", 3), "")
+			if got := e.send(parts[0], parts[1], parts[2]).first(); got.RetCode.Number() != code.Number() || got.Cause == "" || got.Correction == "" {
+				t.Errorf("%s returned %+v", call, got)
 			}
 		}
 		e.Bucket.Fail(func(op, _ string) error {
@@ -64,24 +65,25 @@ func TestRemotes(t *testing.T) {
 			return nil
 		})
 		if r := e.send("POST", "/v1/remotes/s3", strings.Replace(s3Remote, "S3r", "broken", 1)); r.status < 400 {
-			t.Errorf("a bucket that cannot be written was taken: %s", r.body)
+			t.Errorf("a remote with an unwritable bucket was accepted: %s", r.body)
 		}
-		e.ok("DELETE", "/v1/remotes?remote_name=s3r", "")
-		e.ok("DELETE", "/v1/remotes?remote_name=s3r", "")
+		e.mustSend("DELETE", "/v1/remotes?remote_name=s3r", "")
+		e.mustSend("DELETE", "/v1/remotes?remote_name=s3r", "")
 	})
 }
 
-// TestDryRunOfBackups answers a plan for every call about remotes, and changes nothing.
+// TestDryRunOfBackups checks that a dry run of each remote, backup and schedule endpoint returns a plan and
+// changes nothing.
 func TestDryRunOfBackups(t *testing.T) {
 	run(t, 2, func(e *env) {
-		e.ok("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
-		e.ok("POST", "/v1/remotes/s3", s3Remote)
-		e.ok("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com"}`)
-		e.ok("POST", "/v1/remotes/ebs", `{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}`)
-		e.ok("POST", "/v1/schedules", `{"schedule_name":"daily","full_cron":"0 3 * * *"}`)
-		e.ok("PUT", "/v1/remotes/s3r/backups/schedule/daily/enable", `{}`)
+		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
+		e.mustSend("POST", "/v1/remotes/s3", s3Remote)
+		e.mustSend("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com"}`)
+		e.mustSend("POST", "/v1/remotes/ebs", `{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}`)
+		e.mustSend("POST", "/v1/schedules", `{"schedule_name":"daily","full_cron":"0 3 * * *"}`)
+		e.mustSend("PUT", "/v1/remotes/s3r/backups/schedule/daily/enable", `{}`)
 		e.spawn("data", 64*mib)
-		e.ok("POST", "/v1/remotes/s3r/backups", `{"rsc_name":"data","node_name":"n1"}`)
+		e.mustSend("POST", "/v1/remotes/s3r/backups", `{"rsc_name":"data","node_name":"n1"}`)
 		time.Sleep(10 * time.Second) // simulated time
 		calls := `
 POST /v1/remotes/s3 {"remote_name":"s3b","endpoint":"http://s3","bucket":"b","region":"r","access_key":"a","secret_key":"s"}
@@ -105,28 +107,28 @@ PUT /v1/remotes/s3r/backups/schedule/daily/enable {"rsc_name":"data","node_name"
 PUT /v1/remotes/s3r/backups/schedule/daily/disable {"grp_name":"grp"}
 DELETE /v1/remotes/s3r/backups/schedule/daily/delete
 DELETE /v1/remotes/s3r/backups?all=true`
-		tried := map[string]bool{}
+		covered := map[string]bool{}
 		for line := range strings.SplitSeq(strings.TrimSpace(calls), "\n") {
-			words := append(strings.SplitN(line, " ", 3), "")
-			if p := e.plan(words[0], words[1], words[2]); len(p.Messages) == 0 || v1.HasError(p.Messages) {
-				t.Errorf("%s: the plan says %+v", line, p.Messages)
+			parts := append(strings.SplitN(line, " ", 3), "")
+			if p := e.plan(parts[0], parts[1], parts[2]); len(p.Messages) == 0 || v1.HasError(p.Messages) {
+				t.Errorf("%s: plan messages = %+v", line, p.Messages)
 			}
-			path, _, _ := strings.Cut(words[1], "?")
+			path, _, _ := strings.Cut(parts[1], "?")
 			for _, rt := range slices.Concat(remote.Routes(), backup.Routes(), schedule.Routes()) {
-				if rt.Method == words[0] && fits("/v1"+rt.Path, path) {
-					tried[rt.Method+rt.Path] = true
+				if rt.Method == parts[0] && pathMatches("/v1"+rt.Path, path) {
+					covered[rt.Method+rt.Path] = true
 				}
 			}
 		}
 		for _, rt := range slices.Concat(remote.Routes(), backup.Routes(), schedule.Routes()) {
 			if strings.Contains(rt.Path, "/backups/request") {
-				continue // only LINSTOR's controllers call it
+				continue // called only by LINSTOR controllers
 			}
-			if rt.Write != nil && !tried[rt.Method+rt.Path] {
-				t.Errorf("no dry run of %s %s was tried", rt.Method, rt.Path)
+			if rt.Write != nil && !covered[rt.Method+rt.Path] {
+				t.Errorf("%s %s is not covered by a dry run", rt.Method, rt.Path)
 			}
 		}
-		if list := into[v1.BackupList](e.ok(http.MethodGet, "/v1/remotes/s3r/backups", "")); len(list.Linstor) != 1 {
+		if list := decode[v1.BackupList](e.mustSend(http.MethodGet, "/v1/remotes/s3r/backups", "")); len(list.Linstor) != 1 {
 			t.Errorf("backups = %+v", list)
 		}
 	})

@@ -19,14 +19,14 @@ const (
 	gib = 1024 * mib
 )
 
-// env is a cluster whose every answer is checked.
+// env is a test cluster that validates every API response.
 type env struct {
 	*cluster.Cluster
 	t *testing.T
 }
 
-// run runs a test on a cluster of nodes n1, n2, … with a thin pool "pool" of 64 GiB
-// each, and a resource group "grp" with two plain replicas.
+// run runs a test on a cluster of nodes n1, n2, ..., each with a 64 GiB thin pool named "pool". The resource
+// group "grp" places two replicas without DRBD. The prepare functions run before any node is added.
 func run(t *testing.T, nodes int, test func(e *env), prepare ...func(e *env)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -42,7 +42,7 @@ func run(t *testing.T, nodes int, test func(e *env), prepare ...func(e *env)) {
 		for i := range nodes {
 			e.register(nodeName(i))
 		}
-		e.ok("POST", "/v1/resource-groups", `{"name":"grp","select_filter":{"place_count":2,"layer_stack":["STORAGE"]}}`)
+		e.mustSend("POST", "/v1/resource-groups", `{"name":"grp","select_filter":{"place_count":2,"layer_stack":["STORAGE"]}}`)
 		synctest.Wait()
 		test(e)
 	})
@@ -50,37 +50,38 @@ func run(t *testing.T, nodes int, test func(e *env), prepare ...func(e *env)) {
 
 func nodeName(i int) string { return fmt.Sprintf("n%d", i+1) }
 
-// register makes a host known, with its pool.
+// register registers a node and creates its storage pool.
 func (e *env) register(name string) {
 	e.t.Helper()
-	e.ok("POST", "/v1/nodes", nodeBody(name))
-	e.ok("POST", "/v1/nodes/"+name+"/storage-pools",
+	e.mustSend("POST", "/v1/nodes", nodeBody(name))
+	e.mustSend("POST", "/v1/nodes/"+name+"/storage-pools",
 		`{"storage_pool_name":"pool","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/pool"}}`)
 }
 
-func nodeBody(name string) string { return nodeAt(name, address(name)) }
+func nodeBody(name string) string { return nodeAt(name, nodeAddress(name)) }
 
 func nodeAt(name, address string) string {
 	return fmt.Sprintf(`{"name":%q,"type":"satellite","net_interfaces":[{"name":"default","address":%q,`+
 		`"satellite_port":3366,"satellite_encryption_type":"plain"}]}`, name, address)
 }
 
-// address is one that no other node has: the first bytes of the name.
-func address(name string) string {
+// nodeAddress derives an IP address from the bytes of a node name, so that the test nodes get distinct
+// addresses.
+func nodeAddress(name string) string {
 	return fmt.Sprintf("10.%d.%d.%d", name[0], name[len(name)/2], name[len(name)-1])
 }
 
-// reply is an answer.
-type reply struct {
-	t      *testing.T
-	what   string
-	status int
-	header http.Header
-	body   []byte
+// response is an HTTP response, together with a description of its request for failure messages.
+type response struct {
+	t       *testing.T
+	request string
+	status  int
+	header  http.Header
+	body    []byte
 }
 
-// send makes a call with a body as it is; headers come in pairs.
-func (e *env) send(method, path, body string, headers ...string) reply {
+// send sends a request with the given raw body and validates the response. The headers are name-value pairs.
+func (e *env) send(method, path, body string, headers ...string) response {
 	e.t.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	for i := 0; i+1 < len(headers); i += 2 {
@@ -88,77 +89,77 @@ func (e *env) send(method, path, body string, headers ...string) reply {
 	}
 	w := httptest.NewRecorder()
 	e.Controller().API().ServeHTTP(w, r)
-	check(e.t, httptest.NewRequest(method, path, nil), w)
-	return reply{t: e.t, what: method + " " + path + " " + body, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
+	checkResponse(e.t, httptest.NewRequest(method, path, nil), w)
+	return response{t: e.t, request: method + " " + path + " " + body, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
 }
 
-// ok makes a call that has to succeed.
-func (e *env) ok(method, path, body string) reply {
+// mustSend sends a request and fails the test unless it succeeds.
+func (e *env) mustSend(method, path, body string) response {
 	e.t.Helper()
 	r := e.send(method, path, body)
 	if r.status >= http.StatusBadRequest {
-		e.t.Fatalf("%s answered %d: %s", r.what, r.status, r.body)
+		e.t.Fatalf("%s returned %d: %s", r.request, r.status, r.body)
 	}
 	return r
 }
 
-// rcs are the entries of an answer to a mutating call.
-func (r reply) rcs() []v1.ApiCallRc {
+// rcs returns the entries of the response to a mutating request.
+func (r response) rcs() []v1.ApiCallRc {
 	r.t.Helper()
 	var out []v1.ApiCallRc
 	if err := json.Unmarshal(r.body, &out); err != nil {
-		r.t.Fatalf("%s answered %d with no list of entries: %s", r.what, r.status, r.body)
+		r.t.Fatalf("%s returned %d without a list of entries: %s", r.request, r.status, r.body)
 	}
 	return out
 }
 
-// first is the first entry.
-func (r reply) first() v1.ApiCallRc {
+// first returns the first entry of the response.
+func (r response) first() v1.ApiCallRc {
 	r.t.Helper()
 	all := r.rcs()
 	if len(all) == 0 {
-		r.t.Fatalf("%s answered no entry", r.what)
+		r.t.Fatalf("%s returned no entries", r.request)
 	}
 	return all[0]
 }
 
-// unbuilt tells whether the call is one that is not built yet.
-func (r reply) unbuilt() bool {
+// isUnimplemented reports whether the response says that the endpoint is not implemented.
+func (r response) isUnimplemented() bool {
 	return r.status == http.StatusInternalServerError && r.first().RetCode == v1.UnknownAPICall
 }
 
-// into decodes an answer.
-func into[T any](r reply) T {
+// decode decodes the body of a response into a T.
+func decode[T any](r response) T {
 	r.t.Helper()
 	var out T
 	if err := json.Unmarshal(r.body, &out); err != nil {
-		r.t.Fatalf("%s answered %d: %v: %s", r.what, r.status, err, r.body)
+		r.t.Fatalf("%s returned %d: %v: %s", r.request, r.status, err, r.body)
 	}
 	return out
 }
 
-// wantStatus checks the status.
-func (r reply) wantStatus(status int) reply {
+// wantStatus checks the HTTP status.
+func (r response) wantStatus(status int) response {
 	r.t.Helper()
 	if r.status != status {
-		r.t.Errorf("%s answered %d, want %d: %s", r.what, r.status, status, r.body)
+		r.t.Errorf("%s returned %d, want %d: %s", r.request, r.status, status, r.body)
 	}
 	return r
 }
 
-// wantFirst checks status and whole code of the first entry.
-func (r reply) wantFirst(status int, code v1.Code) reply {
+// wantFirst checks the HTTP status and the complete return code of the first entry.
+func (r response) wantFirst(status int, code v1.Code) response {
 	r.t.Helper()
 	r.wantStatus(status)
 	if got := r.first().RetCode; got != code {
-		r.t.Errorf("%s: first code %#x, want %#x: %s", r.what, uint64(got), uint64(code), r.body)
+		r.t.Errorf("%s: first code %#x, want %#x: %s", r.request, uint64(got), uint64(code), r.body)
 	}
 	return r
 }
 
-// wantFault checks that an answer is an error that a user can act on: status and
-// code are right, it names what it is about, why it happened and what to do.
-func (r reply) wantFault(status int, code v1.Code, words ...string) {
+// wantError checks that the response is an actionable error: it has the given status and code, has a message,
+// a cause and a correction, and contains all strings in want.
+func (r response) wantError(status int, code v1.Code, want ...string) {
 	r.t.Helper()
 	r.wantStatus(status)
 	var rc v1.ApiCallRc
@@ -169,21 +170,21 @@ func (r reply) wantFault(status int, code v1.Code, words ...string) {
 		}
 	}
 	if rc.RetCode.Number() != code.Number() {
-		r.t.Errorf("%s: code %d, want %d: %s", r.what, rc.RetCode.Number(), code.Number(), r.body)
+		r.t.Errorf("%s: code %d, want %d: %s", r.request, rc.RetCode.Number(), code.Number(), r.body)
 	}
 	if rc.Message == "" || rc.Cause == "" || rc.Correction == "" {
-		r.t.Errorf("%s: the error lacks message, cause or correction: %s", r.what, r.body)
+		r.t.Errorf("%s: the error is missing its message, cause or correction: %s", r.request, r.body)
 	}
 	text := strings.ToLower(rc.Message + " " + rc.Cause + " " + rc.Details)
-	for _, w := range words {
+	for _, w := range want {
 		if !strings.Contains(text, strings.ToLower(w)) {
-			r.t.Errorf("%s: the error does not name %q: %s", r.what, w, r.body)
+			r.t.Errorf("%s: the error does not mention %q: %s", r.request, w, r.body)
 		}
 	}
 }
 
-// entry finds the first entry with a code's number.
-func (r reply) entry(code v1.Code) (v1.ApiCallRc, bool) {
+// entry returns the first entry that has the number and the severity of code.
+func (r response) entry(code v1.Code) (v1.ApiCallRc, bool) {
 	r.t.Helper()
 	for _, rc := range r.rcs() {
 		if rc.RetCode.Number() == code.Number() && rc.RetCode&v1.MaskBitsType == code&v1.MaskBitsType {
@@ -193,19 +194,22 @@ func (r reply) entry(code v1.Code) (v1.ApiCallRc, bool) {
 	return v1.ApiCallRc{}, false
 }
 
-// spawn makes a resource of one volume out of the group "grp".
+// spawn spawns a resource with one volume from the group "grp".
 func (e *env) spawn(name string, size int64) {
 	e.t.Helper()
-	e.ok("POST", "/v1/resource-groups/grp/spawn", fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[%d]}`, name, size)).
+	e.mustSend("POST", "/v1/resource-groups/grp/spawn", fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[%d]}`, name, size)).
 		wantStatus(http.StatusCreated)
 }
 
-// replicas lists the resources of a definition by node.
+// replicas returns the replicas of a resource definition by node.
 func (e *env) replicas(definition string) map[string]v1.ResourceWithVolumes {
 	e.t.Helper()
 	out := map[string]v1.ResourceWithVolumes{}
-	for _, r := range into[[]v1.ResourceWithVolumes](e.ok("GET", "/v1/view/resources?resources="+definition, "")) {
+	for _, r := range decode[[]v1.ResourceWithVolumes](e.mustSend("GET", "/v1/view/resources?resources="+definition, "")) {
 		out[r.NodeName] = r
 	}
 	return out
 }
+
+// isActionable reports whether an entry states both a cause and a correction.
+func isActionable(rc v1.ApiCallRc) bool { return rc.Cause != "" && rc.Correction != "" }

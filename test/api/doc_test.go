@@ -1,4 +1,4 @@
-// Package api tests the API as its clients see it: on a whole cluster in one
-// process, with every answer compared to the API's public document where that is
-// at hand. It is never part of a product.
+// Package api tests the REST API from a client's point of view. The tests run a complete cluster in one
+// process and validate every response against the LINSTOR API specification, if it covers the endpoint. The
+// package contains only tests.
 package api

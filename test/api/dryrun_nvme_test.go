@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// TestRemoteCachePlansComeTrue: the plan for a volume that another node uses through a
-// cache says of both nodes what is done there.
-func TestRemoteCachePlansComeTrue(t *testing.T) {
+// TestRemoteCachePlansMatchExecution checks that the plan for a volume that another node uses through a cache
+// lists the commands of both nodes.
+func TestRemoteCachePlansMatchExecution(t *testing.T) {
 	for stack, props := range map[string]string{
 		`["NVME","STORAGE"]`:                      `{}`,
 		`["WRITECACHE","NVME","STORAGE"]`:         `{"Writecache/PoolName":"pool","Writecache/Size":"20%"}`,
@@ -20,24 +20,24 @@ func TestRemoteCachePlansComeTrue(t *testing.T) {
 		`["CACHE","WRITECACHE","NVME","STORAGE"]`: `{"Cache/CachePool":"pool","Writecache/PoolName":"pool","Writecache/Size":"20%"}`,
 	} {
 		t.Run(stack, func(t *testing.T) {
-			runRemote(t, func(e *env) {
-				e.ok("POST", "/v1/resource-groups", fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":1,"layer_stack":%s}}`, props, stack))
+			runNVMe(t, func(e *env) {
+				e.mustSend("POST", "/v1/resource-groups", fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":1,"layer_stack":%s}}`, props, stack))
 				for _, call := range []plannedCall{
 					{name: "target", method: "POST", path: "/v1/resource-groups/lay/spawn", body: `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1"]}}`},
 					{name: "initiator", method: "POST", path: "/v1/resource-definitions/data/resources/n2", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
-					{name: "grow", method: "PUT", path: sizeOfData, body: `{"size_kib":131072}`},
+					{name: "grow", method: "PUT", path: dataVolumePath, body: `{"size_kib":131072}`},
 					{name: "delete the initiator", method: "DELETE", path: "/v1/resource-definitions/data/resources/n2"},
 					{name: "initiator again", method: "POST", path: "/v1/resource-definitions/data/resources/n2", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
 					{name: "deactivate", method: "POST", path: "/v1/resource-definitions/data/resources/n2/deactivate"},
 					{name: "delete without its cache", method: "DELETE", path: "/v1/resource-definitions/data/resources/n2"},
-					{name: "initiator elsewhere", method: "POST", path: "/v1/resource-definitions/data/resources/n3", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
+					{name: "initiator on another node", method: "POST", path: "/v1/resource-definitions/data/resources/n3", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
 				} {
-					got := e.comesTrue(call)
+					got := e.checkPlan(call)
 					if cache := strings.Contains(fmt.Sprint(got["n1"]), "dmsetup"); cache {
-						t.Errorf("%s: a cache on the target: %q", call.name, got["n1"])
+						t.Errorf("%s: a cache is planned on the target: %q", call.name, got["n1"])
 					}
 					if strings.HasPrefix(call.name, "initiator") && strings.Contains(stack, "CACHE") && len(got["n2"])+len(got["n3"]) < 4 {
-						t.Errorf("%s: planned is only %q", call.name, got)
+						t.Errorf("%s: too few commands were planned: %q", call.name, got)
 					}
 				}
 			})
@@ -45,8 +45,8 @@ func TestRemoteCachePlansComeTrue(t *testing.T) {
 	}
 }
 
-// runRemote runs a test on three hosts with caches and NVMe.
-func runRemote(t *testing.T, test func(e *env)) {
+// runNVMe runs a test on three hosts with caches and NVMe.
+func runNVMe(t *testing.T, test func(e *env)) {
 	t.Helper()
 	var fabric *simhost.Fabric
 	run(t, 3, func(e *env) {
@@ -58,7 +58,7 @@ func runRemote(t *testing.T, test func(e *env)) {
 			n.Start(slog.New(slog.DiscardHandler))
 		}
 		time.Sleep(time.Minute) // simulated time
-		e.ok("POST", "/v1/controller/properties", `{"override_props":{"NVMe/TRType":"tcp"}}`)
+		e.mustSend("POST", "/v1/controller/properties", `{"override_props":{"NVMe/TRType":"tcp"}}`)
 		test(e)
 	}, func(e *env) { e.Network = simhost.NewNetwork(); fabric = simhost.NewFabric(e.Network) })
 }

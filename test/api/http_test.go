@@ -13,8 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// TestListsOnTheWire: how clients write the queries of lists, and what they rely on.
-func TestListsOnTheWire(t *testing.T) {
+// TestListQueries checks the query parameters of list endpoints in the forms that clients send, and the
+// responses that clients rely on.
+func TestListQueries(t *testing.T) {
 	tests := []struct {
 		path string
 		want int
@@ -61,32 +62,33 @@ func TestListsOnTheWire(t *testing.T) {
 	run(t, 3, func(e *env) {
 		e.spawn("data", 64*mib)
 		for _, test := range tests {
-			r := e.ok("GET", test.path, "")
-			if got := into[[]any](r); len(got) != test.want {
-				t.Errorf("%s has %d entries, want %d: %s", r.what, len(got), test.want, r.body)
+			r := e.mustSend("GET", test.path, "")
+			if got := decode[[]any](r); len(got) != test.want {
+				t.Errorf("%s has %d entries, want %d: %s", r.request, len(got), test.want, r.body)
 			}
 			if test.want == 0 && strings.TrimSpace(string(r.body)) != "[]" {
-				t.Errorf("%s: an empty list must be [], not %s", r.what, r.body)
+				t.Errorf("%s: an empty list must be [], not %s", r.request, r.body)
 			}
 		}
 	})
 }
 
-// TestVolumeDefinitionsOnlyWhenAskedFor reads booleans as Python and Perl write them.
-func TestVolumeDefinitionsOnlyWhenAskedFor(t *testing.T) {
+// TestVolumeDefinitionsOnlyOnRequest checks that boolean parameters are accepted as Python and Perl write
+// them.
+func TestVolumeDefinitionsOnlyOnRequest(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
 		for value, want := range map[string]int{"true": 1, "True": 1, "1": 1, "false": 0, "False": 0, "": 0} {
-			rds := into[[]v1.ResourceDefinition](e.ok("GET", "/v1/resource-definitions?with_volume_definitions="+value, ""))
+			rds := decode[[]v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions?with_volume_definitions="+value, ""))
 			if got := len(rds[0].VolumeDefinitions); got != want {
-				t.Errorf("with_volume_definitions=%q gave %d volume definitions, want %d", value, got, want)
+				t.Errorf("with_volume_definitions=%q returned %d volume definitions, want %d", value, got, want)
 			}
 		}
 	})
 }
 
-// TestSingleObjectsAreMissing: a GET of what is not there is 404 with an entry.
-func TestSingleObjectsAreMissing(t *testing.T) {
+// TestMissingObjectsReturn404 checks that a GET of a nonexistent object returns 404 with an error entry.
+func TestMissingObjectsReturn404(t *testing.T) {
 	tests := []struct {
 		path string
 		code v1.Code
@@ -115,7 +117,7 @@ func TestSingleObjectsAreMissing(t *testing.T) {
 		for _, test := range tests {
 			r := e.send("GET", test.path, "").wantStatus(http.StatusNotFound)
 			if got := r.first().RetCode.Number(); got != test.code.Number() {
-				t.Errorf("%s: code %d, want %d", r.what, got, test.code.Number())
+				t.Errorf("%s: code %d, want %d", r.request, got, test.code.Number())
 			}
 		}
 		e.send("GET", "/v1/resource-definitions/data/resources-connections/n1/n2", "").wantStatus(http.StatusNotFound)
@@ -124,34 +126,35 @@ func TestSingleObjectsAreMissing(t *testing.T) {
 	})
 }
 
-// TestNamesDependOnNoCase: the first spelling is kept and every other finds it.
-func TestNamesDependOnNoCase(t *testing.T) {
+// TestNamesAreCaseInsensitive checks that a name keeps its original spelling and is found in any case.
+func TestNamesAreCaseInsensitive(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("DaTa", 64*mib)
-		if rd := into[v1.ResourceDefinition](e.ok("GET", "/v1/resource-definitions/dATA", "")); rd.Name != "DaTa" {
-			t.Errorf("the definition is called %q", rd.Name)
+		if rd := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/dATA", "")); rd.Name != "DaTa" {
+			t.Errorf("definition name = %q", rd.Name)
 		}
-		e.ok("GET", "/v1/resource-definitions/data/resources/N1/volumes/0", "")
-		e.ok("POST", "/v1/resource-definitions/DATA/volume-definitions", `{"volume_definition":{"size_kib":8192}}`).wantStatus(http.StatusOK)
+		e.mustSend("GET", "/v1/resource-definitions/data/resources/N1/volumes/0", "")
+		e.mustSend("POST", "/v1/resource-definitions/DATA/volume-definitions", `{"volume_definition":{"size_kib":8192}}`).wantStatus(http.StatusOK)
 		for node, r := range e.replicas("data") {
 			if r.Name != "DaTa" || len(r.Volumes) != 2 || r.Volumes[1].DevicePath == "" {
-				t.Errorf("the replica on %s is %+v", node, r)
+				t.Errorf("replica on %s = %+v", node, r)
 			}
 		}
-		e.ok("DELETE", "/v1/resource-definitions/data/resources/N2", "")
+		e.mustSend("DELETE", "/v1/resource-definitions/data/resources/N2", "")
 		if left := e.replicas("data"); len(left) != 1 {
-			t.Errorf("%d replicas are left", len(left))
+			t.Errorf("%d replicas remain, want 1", len(left))
 		}
-		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"DATA"}}`).wantFault(500, v1.FailExistsResourceDefinition, "DaTa")
+		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"DATA"}}`).wantError(500, v1.FailExistsResourceDefinition, "DaTa")
 	})
 }
 
-// TestGzipOnlyWhenAskedForAndWorthIt follows what clients decode.
-func TestGzipOnlyWhenAskedForAndWorthIt(t *testing.T) {
+// TestGzipOnlyForLargeResponses checks that a response is compressed only if the client accepts gzip and the
+// body is large.
+func TestGzipOnlyForLargeResponses(t *testing.T) {
 	run(t, 3, func(e *env) {
 		big := e.send("GET", "/v1/nodes", "", "Accept-Encoding", "gzip, deflate")
 		if big.header.Get("Content-Encoding") != "gzip" {
-			t.Fatalf("an answer of several nodes is not compressed: %v", big.header)
+			t.Fatalf("the node list is not compressed: %v", big.header)
 		}
 		zr, err := gzip.NewReader(bytes.NewReader(big.body))
 		if err != nil {
@@ -159,43 +162,43 @@ func TestGzipOnlyWhenAskedForAndWorthIt(t *testing.T) {
 		}
 		plain, err := io.ReadAll(zr)
 		if err != nil || !json.Valid(plain) || len(plain) < 1000 {
-			t.Errorf("the compressed answer holds %q: %v", plain, err)
+			t.Errorf("decompressed response = %q: %v", plain, err)
 		}
-		for _, r := range []reply{e.send("GET", "/v1/nodes", ""), e.send("GET", "/v1/controller/version", "", "Accept-Encoding", "gzip"),
+		for _, r := range []response{e.send("GET", "/v1/nodes", ""), e.send("GET", "/v1/controller/version", "", "Accept-Encoding", "gzip"),
 			e.send("GET", "/v1/nodes/nosuch", "", "Accept-Encoding", "gzip"), e.send("GET", "/health", "", "Accept-Encoding", "gzip")} {
 			if r.header.Get("Content-Encoding") != "" {
-				t.Errorf("%s is compressed", r.what)
+				t.Errorf("%s is compressed", r.request)
 			}
 		}
 		e.send("GET", "/v1/nodes/nosuch", "", "Accept-Encoding", "gzip").wantStatus(http.StatusNotFound)
 	})
 }
 
-// TestHeadersOfEveryAnswer: no foreign page may read, nobody gets an ETag or a redirect.
-func TestHeadersOfEveryAnswer(t *testing.T) {
+// TestResponseHeaders checks that no response allows cross-origin reads, has an ETag or is a redirect.
+func TestResponseHeaders(t *testing.T) {
 	run(t, 1, func(e *env) {
 		for _, path := range []string{"/health", "/v1/controller/version", "/v1/nodes", "/v1/nodes/nosuch", "/v1/nosuch", "/v1/sos-report"} {
 			r := e.send("GET", path, "", "If-None-Match", `"x"`)
 			if got := r.header.Get("Access-Control-Allow-Origin"); got != "" {
-				t.Errorf("%s lets the pages of %q read", path, got)
+				t.Errorf("%s allows cross-origin reads from %q", path, got)
 			}
 			if r.header.Get("ETag") != "" || r.status/100 == 3 {
-				t.Errorf("%s answered %d with ETag %q", path, r.status, r.header.Get("ETag"))
+				t.Errorf("%s returned %d with ETag %q", path, r.status, r.header.Get("ETag"))
 			}
 			if strings.HasPrefix(path, "/v1") && r.header.Get("Content-Type") != "application/json" {
-				t.Errorf("%s is %q", path, r.header.Get("Content-Type"))
+				t.Errorf("%s has Content-Type %q", path, r.header.Get("Content-Type"))
 			}
 		}
 		e.send("OPTIONS", "/v1/nodes", "").wantStatus(http.StatusNoContent)
 		e.send("GET", "/health", "").wantStatus(http.StatusOK)
-		if v := into[v1.ControllerVersion](e.ok("GET", "/v1/controller/version/", "")); v.RestAPIVersion != "1.28.0" {
-			t.Errorf("the API's version is %q", v.RestAPIVersion)
+		if v := decode[v1.ControllerVersion](e.mustSend("GET", "/v1/controller/version/", "")); v.RestAPIVersion != "1.28.0" {
+			t.Errorf("API version = %q", v.RestAPIVersion)
 		}
 	})
 }
 
-// TestBodiesAsClientsSendThem: no Content-Type, numbers as strings, lower-case
-// enums, null and zero values for what is not given, empty bodies.
+// TestBodiesAsClientsSendThem checks the request forms that real clients use: no Content-Type, numbers as
+// strings, lower-case enums, null or zero for omitted values, and empty bodies.
 func TestBodiesAsClientsSendThem(t *testing.T) {
 	tests := []struct {
 		name, method, path, body string
@@ -204,18 +207,18 @@ func TestBodiesAsClientsSendThem(t *testing.T) {
 		{"place count as a string", "POST", "/v1/resource-groups", `{"name":"rg1","select_filter":{"place_count":"2","layer_stack":["storage"]}}`, 201},
 		{"zero values", "POST", "/v1/resource-groups", `{"name":"rg3","description":"","props":{},"select_filter":{}}`, 201},
 		{"nulls", "POST", "/v1/resource-groups", `{"name":"rg4","select_filter":{"diskless_on_remaining":null,"storage_pool_list":null,"place_count":null}}`, 201},
-		{"modify by nothing", "PUT", "/v1/resource-groups/rg1", `{}`, 200},
+		{"modify with an empty object", "PUT", "/v1/resource-groups/rg1", `{}`, 200},
 		{"modify without a body", "PUT", "/v1/resource-groups/rg1", ``, 200},
-		{"modify by null", "PUT", "/v1/resource-groups/rg1", `null`, 200},
+		{"modify with null", "PUT", "/v1/resource-groups/rg1", `null`, 200},
 		{"clear the place count", "PUT", "/v1/resource-groups/rg1", `{"select_filter":{"place_count":"0"}}`, 200},
-		{"spawn by strings", "POST", "/v1/resource-groups/rg1/spawn", `{"resource_definition_name":"r1","volume_sizes":[65536],"select_filter":{"place_count":"1"},"peer_slots":"7"}`, 201},
+		{"spawn with numbers as strings", "POST", "/v1/resource-groups/rg1/spawn", `{"resource_definition_name":"r1","volume_sizes":[65536],"select_filter":{"place_count":"1"},"peer_slots":"7"}`, 201},
 		{"lower-case layers", "POST", "/v1/resource-definitions", `{"drbd_peer_slots":null,"resource_definition":{"name":"r2","layer_data":[{"type":"storage"}]}}`, 201},
 		{"zero layer object", "POST", "/v1/resource-definitions/r2/resources/n1", `{"resource":{"name":"r2","node_name":"n1","props":{"StorPoolName":"pool"},"layer_object":{"type":"","drbd":{},"storage":{}},"flags":[]}}`, 201},
 		{"a list of resources", "POST", "/v1/resource-definitions/r2/resources", `[{"resource":{"node_name":"n2","props":{"StorPoolName":"pool"}},"layer_list":["storage"]}]`, 201},
 		{"empty flags", "POST", "/v1/resource-definitions/r2/volume-definitions", `{"volume_definition":{"volume_number":0,"size_kib":65536,"flags":[],"props":{}}}`, 200},
-		{"modify flags by none", "PUT", "/v1/resource-definitions/r2/volume-definitions/0", `{"flags":[]}`, 200},
-		{"volume group of nothing", "POST", "/v1/resource-groups/rg1/volume-groups", `{}`, 201},
-		{"autoplace of nothing", "POST", "/v1/resource-definitions/r1/autoplace", `{}`, 201},
+		{"modify with empty flags", "PUT", "/v1/resource-definitions/r2/volume-definitions/0", `{"flags":[]}`, 200},
+		{"volume group with an empty object", "POST", "/v1/resource-groups/rg1/volume-groups", `{}`, 201},
+		{"autoplace with an empty object", "POST", "/v1/resource-definitions/r1/autoplace", `{}`, 201},
 		{"autoplace without a body", "POST", "/v1/resource-definitions/r1/autoplace", ``, 201},
 		{"adjust without a body", "POST", "/v1/resource-groups/rg1/adjust", ``, 200},
 		{"adjust all without a body", "POST", "/v1/resource-groups/adjustall", ``, 200},
@@ -226,7 +229,7 @@ func TestBodiesAsClientsSendThem(t *testing.T) {
 		{"OPTIONS with a body", "OPTIONS", "/v1/query-max-volume-size", `{"place_count":"2","layer_stack":["storage"]}`, 200},
 		{"device pool name null", "POST", "/v1/physical-storage/n1?dry_run=true", `{"provider_kind":"lvm","device_paths":["/dev/vdb"],"pool_name":null}`, 0},
 		{"evacuate without a body", "PUT", "/v1/nodes/n2/evacuate", ``, 200},
-		{"restore by an empty object", "PUT", "/v1/nodes/n2/restore", `{}`, 200},
+		{"restore with an empty object", "PUT", "/v1/nodes/n2/restore", `{}`, 200},
 		{"delete with a boolean", "DELETE", "/v1/resource-definitions/r1/resources/n2?keep_tiebreaker=True", ``, 200},
 		{"key with slashes", "DELETE", "/v1/controller/properties/Aux/a/b", ``, 200},
 		{"key with encoded slashes", "DELETE", "/v1/controller/properties/Aux%2Fa%2Fb", ``, 200},
@@ -236,23 +239,23 @@ func TestBodiesAsClientsSendThem(t *testing.T) {
 		for _, test := range tests {
 			r := e.send(test.method, test.path, test.body)
 			if r.status == http.StatusBadRequest || test.status != 0 && r.status != test.status {
-				t.Errorf("%s: %s answered %d, want %d: %s", test.name, r.what, r.status, test.status, r.body)
+				t.Errorf("%s: %s returned %d, want %d: %s", test.name, r.request, r.status, test.status, r.body)
 			}
 		}
 	})
 }
 
-// TestManyVolumes: the largest lists are answered whole.
+// TestManyVolumes checks that a list of several volume definitions is returned completely and in order.
 func TestManyVolumes(t *testing.T) {
 	run(t, 1, func(e *env) {
-		e.ok("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"many"}}`)
+		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"many"}}`)
 		for i := range 5 {
-			e.ok("POST", "/v1/resource-definitions/many/volume-definitions", fmt.Sprintf(`{"volume_definition":{"size_kib":%d}}`, 4096*(i+1)))
+			e.mustSend("POST", "/v1/resource-definitions/many/volume-definitions", fmt.Sprintf(`{"volume_definition":{"size_kib":%d}}`, 4096*(i+1)))
 		}
-		vds := into[[]v1.VolumeDefinition](e.ok("GET", "/v1/resource-definitions/many/volume-definitions", ""))
+		vds := decode[[]v1.VolumeDefinition](e.mustSend("GET", "/v1/resource-definitions/many/volume-definitions", ""))
 		for i, vd := range vds {
 			if vd.VolumeNumber == nil || int(*vd.VolumeNumber) != i || vd.SizeKiB != int64(4096*(i+1)) {
-				t.Errorf("volume definition %d is %+v", i, vd)
+				t.Errorf("volume definition %d = %+v", i, vd)
 			}
 		}
 	})

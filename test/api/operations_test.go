@@ -11,8 +11,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// undocumented are the calls that real servers have and the document has not.
-const undocumented = `
+// undocumentedEndpoints lists the endpoints that real servers have but the specification does not.
+const undocumentedEndpoints = `
 GET /
 GET /health
 GET /metrics
@@ -30,31 +30,31 @@ GET /v1/resource-groups/grp/volume-groups/0
 GET /v1/space-report
 `
 
-// TestUndocumentedOperationsAreServed calls what clients use beyond the document.
+// TestUndocumentedOperationsAreServed calls the endpoints that clients use beyond the specification.
 func TestUndocumentedOperationsAreServed(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
-		e.ok("POST", "/v1/resource-groups/grp/volume-groups", `{}`)
-		for line := range strings.SplitSeq(strings.TrimSpace(undocumented), "\n") {
+		e.mustSend("POST", "/v1/resource-groups/grp/volume-groups", `{}`)
+		for line := range strings.SplitSeq(strings.TrimSpace(undocumentedEndpoints), "\n") {
 			method, path, _ := strings.Cut(line, " ")
 			r := e.send(method, path, "{}")
 			switch {
-			case r.status == http.StatusOK, r.unbuilt():
+			case r.status == http.StatusOK, r.isUnimplemented():
 			case strings.HasSuffix(path, "/evict") && r.first().Correction != "":
-				// Only a node that is away can be evicted.
+				// Only an offline node can be evicted.
 			default:
-				t.Errorf("%s answered %d: %s", r.what, r.status, r.body)
+				t.Errorf("%s returned %d: %s", r.request, r.status, r.body)
 			}
 		}
 	})
 }
 
-// operations lists method, path with its parameters filled in, and operation.
-func operations(yield func(method, path string, op *openapi3.Operation)) {
+// forEachOperation calls yield for each operation in the specification, with the path parameters filled in.
+func forEachOperation(yield func(method, path string, op *openapi3.Operation)) {
 	fill := strings.NewReplacer("{node}", "n1", "{nodename}", "n1", "{resource}", "data", "{resource_group}", "grp", "{storagepool}", "pool",
 		"{volume_number}", "0", "{netinterface}", "default", "{node_a}", "n1", "{node_b}", "n2", "{fromnode}", "n2")
 	for _, template := range slices.Sorted(func(y func(string) bool) {
-		for p := range document.Paths.Map() {
+		for p := range apiSpec.Paths.Map() {
 			if !y(p) {
 				return
 			}
@@ -64,20 +64,20 @@ func operations(yield func(method, path string, op *openapi3.Operation)) {
 		for i := strings.Index(path, "{"); i >= 0; i = strings.Index(path, "{") {
 			path = path[:i] + "whatever" + path[i+strings.Index(path[i:], "}")+1:]
 		}
-		for method, op := range document.Paths.Value(template).Operations() {
+		for method, op := range apiSpec.Paths.Value(template).Operations() {
 			yield(method, path, op)
 		}
 	}
 }
 
-// TestEveryDocumentedOperationIsKnown: a client never meets a missing path or a
-// wrong method, but at most a clear word that something is not available.
+// TestEveryDocumentedOperationIsKnown checks that no documented operation gets an unknown-path or
+// wrong-method error. An operation that is not implemented must say so clearly.
 func TestEveryDocumentedOperationIsKnown(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
-		operations(func(method, path string, _ *openapi3.Operation) {
+		forEachOperation(func(method, path string, _ *openapi3.Operation) {
 			if strings.HasPrefix(path, "/v1/events/") {
-				return // A stream without an end; its package tests it.
+				return // an endless stream, which its own package tests
 			}
 			r := e.send(method, path+"?dry_run=true", "")
 			if r.status < http.StatusBadRequest {
@@ -87,19 +87,19 @@ func TestEveryDocumentedOperationIsKnown(t *testing.T) {
 			if r.status == http.StatusMethodNotAllowed || strings.HasPrefix(rc.Message, "Path '") {
 				t.Errorf("%s %s is not served: %d %s", method, path, r.status, rc.Message)
 			}
-			if r.unbuilt() && rc.Correction == "" {
+			if r.isUnimplemented() && rc.Correction == "" {
 				t.Errorf("%s %s is not implemented and does not say so: %s", method, path, r.body)
 			}
 		})
 	})
 }
 
-// TestEveryDocumentedRequestFieldIsTaken: decoding is strict, so a field that is
-// missing here would break a client that sends it.
-func TestEveryDocumentedRequestFieldIsTaken(t *testing.T) {
+// TestEveryDocumentedRequestFieldIsAccepted checks that all documented request fields are known. Decoding is
+// strict, so a missing field would break any client that sends it.
+func TestEveryDocumentedRequestFieldIsAccepted(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
-		operations(func(method, path string, op *openapi3.Operation) {
+		forEachOperation(func(method, path string, op *openapi3.Operation) {
 			if op.RequestBody == nil {
 				return
 			}
@@ -107,19 +107,19 @@ func TestEveryDocumentedRequestFieldIsTaken(t *testing.T) {
 			if media == nil {
 				return
 			}
-			body, err := json.Marshal(sample(media.Schema.Value, "", 0))
+			body, err := json.Marshal(sampleValue(media.Schema.Value, "", 0))
 			if err != nil {
 				t.Fatal(err)
 			}
 			if r := e.send(method, path+"?dry_run=true", string(body)); r.status == http.StatusBadRequest {
-				t.Errorf("%s %s does not take a documented body: %s\n%s", method, path, r.body, body)
+				t.Errorf("%s %s does not accept a documented body: %s\n%s", method, path, r.body, body)
 			}
 		})
 	})
 }
 
-// plausible are values with which a documented body gets beyond the first checks.
-var plausible = map[string]any{
+// plausibleValues holds field values with which a request body passes the initial validation.
+var plausibleValues = map[string]any{
 	"name": "fresh", "node_name": "n1", "resource_definition_name": "fresh", "storage_pool_name": "fresh", "type": "SATELLITE",
 	"size_kib": 65536, "volume_sizes": 65536, "layer_stack": "STORAGE", "layer_list": "STORAGE", "provider_kind": "DISKLESS",
 	"provider_list": "FILE_THIN", "resource_group_name": "grp", "resource_group": "grp", "address": "10.0.0.1", "satellite_port": 3366,
@@ -127,26 +127,30 @@ var plausible = map[string]any{
 	"props": map[string]any{"Aux/k": "v"}, "override_props": map[string]any{"Aux/k": "v"}, "delete_props": "Aux/k",
 	"device_paths": "/dev/vdb", "raid_level": "JBOD", "shared_space": "", "free_space_mgr_name": "", "vdo_enable": false, "sed": false,
 	"passphrase": "", "resource_definition_external_name": "", "node_type": "SATELLITE", "replicas_on_same": "Aux/site",
-	"diskless_type": "", "storage_pool": "pool", "description": "some words",
+	"diskless_type": "", "storage_pool": "pool", "description": "a description",
 	"resource_definition_props": map[string]any{"Aux/k": "v"}, "target": "n2", "do_not_target": "n2",
-	// What is nil here is left out, for it excludes the rest.
+	// Fields that are nil here are omitted, because they conflict with other fields.
 	"flags": nil, "volume_passphrases": nil, "x_replicas_on_different_map": nil, "diskless_on_remaining": nil, "additional_place_count": nil,
 }
 
-// sample makes a value that has every field of a schema.
-func sample(s *openapi3.Schema, name string, depth int) any {
+// sampleValue returns a value that has every field of a schema.
+func sampleValue(s *openapi3.Schema, name string, depth int) any {
 	if depth > 6 {
 		return nil
 	}
-	if v, ok := plausible[name]; ok && (v == nil || !s.Type.Is("array")) && (name != "type" || len(s.Enum) == 0) {
-		return v
+	if v, ok := plausibleValues[name]; ok {
+		fitsType := v == nil || !s.Type.Is("array")
+		isTypeEnum := name == "type" && len(s.Enum) > 0
+		if fitsType && !isTypeEnum {
+			return v
+		}
 	}
 	if len(s.Enum) > 0 {
 		return s.Enum[0]
 	}
 	switch {
 	case s.Type.Is("array"):
-		if v := sample(s.Items.Value, name, depth+1); v != nil {
+		if v := sampleValue(s.Items.Value, name, depth+1); v != nil {
 			return []any{v}
 		}
 		return []any{}
@@ -161,41 +165,40 @@ func sample(s *openapi3.Schema, name string, depth int) any {
 	}
 	out := map[string]any{}
 	if s.AdditionalProperties.Schema != nil {
-		out["k"] = sample(s.AdditionalProperties.Schema.Value, "", depth+1)
+		out["k"] = sampleValue(s.AdditionalProperties.Schema.Value, "", depth+1)
 	}
 	props := properties(s)
 	if len(s.AnyOf) > 0 {
 		props = properties(s.AnyOf[0].Value)
 	}
 	for name, p := range props {
-		if v := sample(p, name, depth+1); v != nil {
+		if v := sampleValue(p, name, depth+1); v != nil {
 			out[name] = v
 		}
 	}
 	return out
 }
 
-// TestNoValueBreaksTheController puts odd values into every field of every
-// documented body, one at a time: the answer is a plan, a success or a clear error,
-// and never an error report.
+// TestNoValueBreaksTheController puts unusual values into every field of every documented body, one at a
+// time. The response must be a plan, a success or a clear error, and never an error report.
 func TestNoValueBreaksTheController(t *testing.T) {
-	odd := []any{nil, "", "x", "\x00", "-1", strings.Repeat("x", 5000), 0, -1, 1 << 31, 1 << 53, 1.5, true, []any{}, []any{nil}, []any{""}, map[string]any{},
+	values := []any{nil, "", "x", "\x00", "-1", strings.Repeat("x", 5000), 0, -1, 1 << 31, 1 << 53, 1.5, true, []any{}, []any{nil}, []any{""}, map[string]any{},
 		map[string]any{"": ""}, map[string]any{"x": nil}}
 	run(t, 3, func(e *env) {
-		e.ok("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		for i := range 3 {
-			e.ok("PUT", "/v1/nodes/"+nodeName(i), `{"override_props":{"Aux/site":"here"}}`)
+			e.mustSend("PUT", "/v1/nodes/"+nodeName(i), `{"override_props":{"Aux/site":"here"}}`)
 		}
 		rev := e.World().Rev
-		operations(func(method, path string, op *openapi3.Operation) {
+		forEachOperation(func(method, path string, op *openapi3.Operation) {
 			if op.RequestBody == nil || op.RequestBody.Value.Content.Get("application/json") == nil {
 				return
 			}
-			if r := e.send(method, path+"?dry_run=true", ""); r.unbuilt() {
+			if r := e.send(method, path+"?dry_run=true", ""); r.isUnimplemented() {
 				return
 			}
-			body := sample(op.RequestBody.Value.Content.Get("application/json").Schema.Value, "", 0)
-			vary(body, odd, func() {
+			body := sampleValue(op.RequestBody.Value.Content.Get("application/json").Schema.Value, "", 0)
+			mutateEach(body, values, func() {
 				data, err := json.Marshal(body)
 				if err != nil {
 					t.Fatal(err)
@@ -204,37 +207,37 @@ func TestNoValueBreaksTheController(t *testing.T) {
 			})
 		})
 		if e.World().Rev != rev {
-			t.Error("the dry runs have changed the state")
+			t.Error("the dry runs changed the state")
 		}
-		e.ok("GET", "/health", "")
+		e.mustSend("GET", "/health", "")
 	})
 }
 
-// vary calls f with each value in place of each part of a body, and with each part
-// left out; the body is as before in the end.
-func vary(v any, odd []any, f func()) {
+// mutateEach calls f with each part of v replaced by each of the values, and with each object field omitted.
+// It restores v before returning.
+func mutateEach(v any, values []any, f func()) {
 	f()
 	switch v := v.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			old := v[key]
-			for _, o := range odd {
+			for _, o := range values {
 				v[key] = o
 				f()
 			}
 			delete(v, key)
 			f()
 			v[key] = old
-			vary(old, odd, f)
+			mutateEach(old, values, f)
 		}
 	case []any:
 		for i, old := range v {
-			for _, o := range odd {
+			for _, o := range values {
 				v[i] = o
 				f()
 			}
 			v[i] = old
-			vary(old, odd, f)
+			mutateEach(old, values, f)
 		}
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// reading are calls that clients read single things with, and what their answers must have.
-const reading = `
+// singleObjectReads lists the requests with which clients read single objects, each with a string that the
+// response must contain.
+const singleObjectReads = `
 GET /v1/key-value-store/csi                                                       "pvc":"data"
 GET /v1/nodes/n1/net-interfaces                                                   "satellite_port":
 GET /v1/nodes/n1/storage-pools                                                    "provider_kind":"FILE_THIN"
@@ -28,37 +29,37 @@ GET /v1/files/%2Fetc%2Fx                                                        
 GET /v1/files/%2Fetc%2Fx/status/n1                                                {
 `
 
-// TestSingleThingsAreRead: what a client finds in a list it can also ask for alone.
-func TestSingleThingsAreRead(t *testing.T) {
+// TestSingleObjectReads checks that an object that appears in a list can also be read individually.
+func TestSingleObjectReads(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
-		e.ok("PUT", "/v1/key-value-store/csi", `{"override_props":{"pvc":"data"}}`)
-		e.ok("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)
-		e.ok("POST", "/v1/resource-definitions/data/clone", `{"name":"copy","node":"n1"}`)
-		for line := range strings.Lines(strings.TrimSpace(reading)) {
-			words := strings.Fields(line)
-			if got := e.ok(words[0], words[1], ""); !strings.Contains(strings.ReplaceAll(string(got.body), `": `, `":`), words[2]) {
-				t.Errorf("%s has no %s: %.500s", words[1], words[2], got.body)
+		e.mustSend("PUT", "/v1/key-value-store/csi", `{"override_props":{"pvc":"data"}}`)
+		e.mustSend("PUT", "/v1/files/%2Fetc%2Fx", `{"content":"b25l"}`)
+		e.mustSend("POST", "/v1/resource-definitions/data/clone", `{"name":"copy","node":"n1"}`)
+		for line := range strings.Lines(strings.TrimSpace(singleObjectReads)) {
+			fields := strings.Fields(line)
+			if got := e.mustSend(fields[0], fields[1], ""); !strings.Contains(strings.ReplaceAll(string(got.body), `": `, `":`), fields[2]) {
+				t.Errorf("%s does not contain %s: %.500s", fields[1], fields[2], got.body)
 			}
 		}
 	})
 }
 
-// TestStreams: who listens to events gets a stream that stays open until the listener leaves.
+// TestStreams checks that an event stream stays open until the client disconnects.
 func TestStreams(t *testing.T) {
 	run(t, 1, func(e *env) {
 		for line := range strings.Lines(strings.TrimSpace(`
 GET /v1/events/nodes
 GET /v1/events/drbd/promotion
 `)) {
-			words := strings.Fields(line)
-			begun := time.Now()
+			fields := strings.Fields(line)
+			start := time.Now()
 			ctx, cancel := context.WithTimeout(e.t.Context(), time.Minute) // simulated time
 			w := httptest.NewRecorder()
-			e.Controller().API().ServeHTTP(w, httptest.NewRequestWithContext(ctx, words[0], words[1], nil))
+			e.Controller().API().ServeHTTP(w, httptest.NewRequestWithContext(ctx, fields[0], fields[1], nil))
 			cancel()
-			if kind := w.Header().Get("Content-Type"); kind != "text/event-stream" || time.Since(begun) != time.Minute {
-				t.Errorf("%s is of type %q and ended after %s", words[1], kind, time.Since(begun))
+			if contentType := w.Header().Get("Content-Type"); contentType != "text/event-stream" || time.Since(start) != time.Minute {
+				t.Errorf("%s has Content-Type %q and ended after %s", fields[1], contentType, time.Since(start))
 			}
 		}
 	})

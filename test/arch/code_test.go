@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestPureCode finds what imports do not show: clocks and goroutines.
+// TestPureCode checks pure packages for impurities that their imports do not reveal: clocks and goroutines.
 func TestPureCode(t *testing.T) {
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
 	for _, s := range sources(t) {
@@ -33,14 +33,14 @@ func TestPureCode(t *testing.T) {
 func TestNoInit(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, d := range s.file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name == "init" && !s.test {
-				t.Errorf("%s:%d: func init; call what is needed from where it is needed", s.path, s.line(f))
+			if f, ok := d.(*ast.FuncDecl); ok && funcName(f) == "init" && !s.test {
+				t.Errorf("%s:%d: func init is not allowed; initialize explicitly", s.path, s.line(f))
 			}
 		}
 	}
 }
 
-// TestNoGlobalState finds package variables that functions change.
+// TestNoGlobalState rejects package-level variables that are modified by functions.
 func TestNoGlobalState(t *testing.T) {
 	globals := map[string]map[string]bool{}
 	for _, s := range sources(t) {
@@ -63,7 +63,7 @@ func TestNoGlobalState(t *testing.T) {
 		}
 		for _, w := range writes(s.file) {
 			if globals[s.dir][w.Name] {
-				t.Errorf("%s:%d: the package variable %s is changed; keep it in a struct that is passed on", s.path, s.line(w), w.Name)
+				t.Errorf("%s:%d: the package variable %s is modified; move it into a struct", s.path, s.line(w), w.Name)
 			}
 		}
 	}
@@ -80,15 +80,15 @@ func packageVars(f *ast.File) (specs []*ast.ValueSpec) {
 	return specs
 }
 
-// writes are the names that are assigned to in functions and are not local there.
+// writes returns the non-local identifiers that functions assign to.
 func writes(f *ast.File) (names []*ast.Ident) {
-	// Locals are those that the parser has resolved to something within the file
-	// that is not a package variable.
+	// An identifier is local if the parser resolved it to a declaration in this file that is not a
+	// package-level variable.
 	packageLevel := map[any]bool{}
 	for _, spec := range packageVars(f) {
 		packageLevel[spec] = true
 	}
-	note := func(e ast.Expr) {
+	record := func(e ast.Expr) {
 		for {
 			switch x := e.(type) {
 			case *ast.IndexExpr:
@@ -119,14 +119,16 @@ func writes(f *ast.File) (names []*ast.Ident) {
 			case *ast.AssignStmt:
 				if n.Tok != token.DEFINE {
 					for _, e := range n.Lhs {
-						note(e)
+						record(e)
 					}
 				}
 			case *ast.IncDecStmt:
-				note(n.X)
+				record(n.X)
 			case *ast.CallExpr:
-				if id, ok := n.Fun.(*ast.Ident); ok && (id.Name == "delete" || id.Name == "clear") && len(n.Args) > 0 {
-					note(n.Args[0])
+				id, ok := n.Fun.(*ast.Ident)
+				mutates := ok && (id.Name == "delete" || id.Name == "clear")
+				if mutates && len(n.Args) > 0 {
+					record(n.Args[0])
 				}
 			}
 			return true
@@ -142,7 +144,7 @@ func TestPackageDocs(t *testing.T) {
 	}
 	for dir, ok := range documented {
 		if !ok {
-			t.Errorf("%s has no package comment; say what it is for, its invariant, and what it must not do", dir)
+			t.Errorf("%s has no package comment; describe its purpose and invariants", dir)
 		}
 	}
 }
@@ -159,7 +161,7 @@ func TestFileLength(t *testing.T) {
 
 const maxFuncLines = 70
 
-// longFunctions are those that would not be easier to read in parts.
+// longFunctions maps functions that may exceed maxFuncLines to the reason.
 func longFunctions() map[string]string {
 	return map[string]string{}
 }
@@ -184,7 +186,7 @@ func TestFunctionLength(t *testing.T) {
 		}
 	}
 	for name := range allowed {
-		t.Errorf("%s is no longer too long; take it off the list", name)
+		t.Errorf("%s is no longer too long; remove it from longFunctions", name)
 	}
 }
 
@@ -215,7 +217,7 @@ func receiver(f *ast.FuncDecl) string {
 
 const minDocumented = 0.98
 
-// TestExportedDocs counts the exported names that have a comment.
+// TestExportedDocs checks that exported names are documented.
 func TestExportedDocs(t *testing.T) {
 	var all int
 	missing := map[string][]string{}
@@ -243,7 +245,7 @@ func TestExportedDocs(t *testing.T) {
 	}
 }
 
-// exported gives every exported name of a file and whether it has a comment.
+// exported maps each exported name of a file to whether it has a comment.
 func exported(f *ast.File) map[string]bool {
 	out := map[string]bool{}
 	for _, d := range f.Decls {

@@ -4,11 +4,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"slices"
 	"testing"
 )
 
-// The detectors are tested themselves: one that finds nothing would let all pass.
+// sample is input for testing the detectors themselves, since a detector that finds nothing would pass every
+// file.
 
 const sample = `package sample
 
@@ -50,7 +52,7 @@ func TestWritesAreFound(t *testing.T) {
 	for _, w := range writes(parse(t)) {
 		got = append(got, w.Name)
 	}
-	// A blank is resolved to nothing too, and is never in the table of globals.
+	// The blank identifier is also unresolved, but is never a global.
 	got = slices.DeleteFunc(got, func(s string) bool { return s == "_" })
 	if want := []string{"table", "count", "table", "elsewhere"}; !slices.Equal(got, want) {
 		t.Errorf("found %v, want %v", got, want)
@@ -59,7 +61,7 @@ func TestWritesAreFound(t *testing.T) {
 
 func TestExportedAreFound(t *testing.T) {
 	got := exported(parse(t))
-	if len(got) != 3 || !got["Good"] || !got["Documented"] || got["Good.Bare"] {
+	if want := map[string]bool{"Good": true, "Documented": true, "Good.Bare": false}; !maps.Equal(got, want) {
 		t.Errorf("found %v", got)
 	}
 }

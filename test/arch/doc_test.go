@@ -1,7 +1,6 @@
-// Package arch_test holds the rules that the code has to keep as a whole: who may
-// import whom, what pure packages must not do, how long files and functions get,
-// and that everything exported is explained. ARCHITECTURE.md gives the reasons.
+// Package arch_test enforces the project-wide rules: allowed imports, purity, file and function length,
+// style, terminology and documentation of exported names. ARCHITECTURE.md explains the reasons.
 //
-// A rule that fails names the place and the way out. An exception is a line in a
-// table here, with its reason, so that it is seen in a review.
+// A failure names the location and the fix. Exceptions are listed in tables in this package, with a reason,
+// so that they are visible in a review.
 package arch_test

@@ -177,7 +177,8 @@ func TestImports(t *testing.T) {
 			}
 			for _, i := range p.Imports {
 				in := listed{ImportPath: i}.name()
-				if matches(in, r.banned...) || len(r.allowed) > 0 && ours(i) && !matches(in, r.allowed...) {
+				notAllowed := len(r.allowed) > 0 && inModule(i) && !matches(in, r.allowed...)
+				if notAllowed || matches(in, r.banned...) {
 					t.Errorf("%s imports %s: %s; %s", p.name(), in, r.reason, r.fix)
 				}
 			}
@@ -185,8 +186,8 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// TestKubernetesPart keeps the programs for Kubernetes, a module of its own in k8s/, to
-// what everybody can use; its tests may run a whole cluster.
+// TestKubernetesPart restricts the Kubernetes components, a separate module in k8s/, to the public packages.
+// Their tests are exempt, because they run a complete cluster.
 func TestKubernetesPart(t *testing.T) {
 	seen := false
 	for _, s := range sources(t) {
@@ -196,8 +197,8 @@ func TestKubernetesPart(t *testing.T) {
 		seen = true
 		for _, i := range s.file.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
-			if ours(path) && !matches(strings.TrimPrefix(path, module+"/"), "k8s/...", "client", "api/v1") {
-				t.Errorf("%s:%d: imports %s; programs for Kubernetes go through client", s.path, s.line(i), path)
+			if inModule(path) && !matches(strings.TrimPrefix(path, module+"/"), "k8s/...", "client", "api/v1") {
+				t.Errorf("%s:%d: imports %s; the Kubernetes components must use package client", s.path, s.line(i), path)
 			}
 		}
 	}
@@ -206,10 +207,10 @@ func TestKubernetesPart(t *testing.T) {
 	}
 }
 
-// TestOneHome keeps what is costly or risky in one place, so that it can be
-// exchanged there.
-func TestOneHome(t *testing.T) {
-	homes := map[string][]string{
+// TestRestrictedImports confines heavy or risky dependencies to a few packages, so that they are easy to
+// audit and replace.
+func TestRestrictedImports(t *testing.T) {
+	importers := map[string][]string{
 		"os/exec":                              {satellite + "oshost", controller + "admin", controller + "adopt/linstordb", controller + "satlink/special", "internal/cli/all", "packaging", "test/..."},
 		"database/sql":                         {controller + "store/sqlite", controller + "store/sqldb"},
 		"modernc.org/sqlite":                   {controller + "store/sqlite"},
@@ -225,21 +226,21 @@ func TestOneHome(t *testing.T) {
 		"github.com/go-ldap/ldap/v3":           {controller + "api/authn/ldap"},
 		"beryju.io/ldap":                       {controller + "api/authn/ldap"},
 		"unsafe":                               {"test/lab/agent", satellite + "oshost"},
-		// A new volume of a replica is completed in one place: replica.CompleteVolume.
+		// New volumes of a replica must be set up through replica.CompleteVolume.
 		module + "/internal/controller/domain/layersetup": {controller + "domain/replica"},
 	}
 	for _, p := range packages(t) {
 		for _, i := range p.Imports {
-			for what, allowed := range homes {
-				if matches(i, what) && !matches(p.name(), allowed...) {
-					t.Errorf("%s imports %s, which only %v may; go through there", p.name(), i, allowed)
+			for dependency, allowed := range importers {
+				if matches(i, dependency) && !matches(p.name(), allowed...) {
+					t.Errorf("%s imports %s, which is restricted to %v; use one of those packages", p.name(), i, allowed)
 				}
 			}
 		}
 	}
 }
 
-// TestObjectsHaveRoutes keeps internal/controller/api/routes to what clients can call.
+// TestObjectsHaveRoutes checks that every package in internal/controller/api/routes defines API endpoints.
 func TestObjectsHaveRoutes(t *testing.T) {
 	has := map[string]bool{}
 	for _, s := range sources(t) {
@@ -250,7 +251,7 @@ func TestObjectsHaveRoutes(t *testing.T) {
 	}
 	for dir, ok := range has {
 		if !ok {
-			t.Errorf("%s has no func Routes, so it is no API object; see the folders in ARCHITECTURE.md", dir)
+			t.Errorf("%s has no func Routes, so it is not an API object; see ARCHITECTURE.md for where it belongs", dir)
 		}
 	}
 	if len(has) == 0 {
@@ -258,8 +259,8 @@ func TestObjectsHaveRoutes(t *testing.T) {
 	}
 }
 
-// TestPrograms keeps big or dangerous parts out of programs that do not need them.
-func TestPrograms(t *testing.T) {
+// TestBinaryDependencies keeps large or dangerous packages out of binaries that do not need them.
+func TestBinaryDependencies(t *testing.T) {
 	tests := map[string][]string{
 		"cmd/holdfast": {module + "/internal/controller/engine", module + "/internal/satellite/agent", module + "/internal/shared/model", module + "/internal/controller/store/...",
 			"modernc.org/...", "database/sql", "github.com/prometheus/..."},
@@ -281,19 +282,19 @@ func TestPrograms(t *testing.T) {
 		}
 	}
 	for name := range tests {
-		t.Errorf("program %s is gone; mend the table", name)
+		t.Errorf("binary %s does not exist; update the table", name)
 	}
 }
 
-// TestRulesHit guards the tables: a pattern for packages that were renamed would
-// check nothing.
-func TestRulesHit(t *testing.T) {
+// TestRulesMatchPackages detects patterns that no longer match any package, for example after a rename, and
+// would therefore check nothing.
+func TestRulesMatchPackages(t *testing.T) {
 	all := packages(t)
 	for _, r := range importRules() {
-		for _, who := range slices.Concat(r.packages, r.except) {
-			hit := slices.ContainsFunc(all, func(l listed) bool { return matches(l.name(), who) })
+		for _, pattern := range slices.Concat(r.packages, r.except) {
+			hit := slices.ContainsFunc(all, func(l listed) bool { return matches(l.name(), pattern) })
 			if !hit {
-				t.Errorf("no package matches %s, of the rule %q", who, r.reason)
+				t.Errorf("no package matches %s, of the rule %q", pattern, r.reason)
 			}
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	module = "github.com/holdfast-storage/holdfast"
 )
 
-// listed is what "go list" says of a package.
+// listed is a package as printed by "go list".
 type listed struct {
 	ImportPath string
 	Imports    []string
@@ -33,10 +33,10 @@ type listed struct {
 	Standard   bool
 }
 
-// name is the package's path within the module.
+// name returns the package's path within the module.
 func (l listed) name() string { return strings.TrimPrefix(l.ImportPath, module+"/") }
 
-func ours(importPath string) bool { return strings.HasPrefix(importPath, module+"/") }
+func inModule(importPath string) bool { return strings.HasPrefix(importPath, module+"/") }
 
 var goList = sync.OnceValues(func() ([]listed, error) {
 	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,Deps,Standard", "-deps", "./...")
@@ -59,19 +59,19 @@ var goList = sync.OnceValues(func() ([]listed, error) {
 	}
 })
 
-// packages are the module's own packages.
+// packages returns the packages of this module.
 func packages(t *testing.T) []listed {
 	t.Helper()
 	all, err := goList()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return !ours(l.ImportPath) })
+	return slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return !inModule(l.ImportPath) })
 }
 
 // source is one parsed Go file.
 type source struct {
-	// path is relative to the root, dir its folder.
+	// path is relative to the repository root, and dir is its directory.
 	path, dir string
 	test      bool
 	file      *ast.File
@@ -121,8 +121,8 @@ func sources(t *testing.T) []source {
 	return all
 }
 
-// tracked are the files of the project: those that git knows or would add, and
-// without git all that are not hidden or built.
+// tracked returns the project's files: those that git tracks or does not ignore or, outside a git checkout,
+// all files except hidden directories and build output.
 var tracked = sync.OnceValues(func() ([]string, error) {
 	cmd := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	cmd.Dir = root
@@ -132,7 +132,7 @@ var tracked = sync.OnceValues(func() ([]string, error) {
 	}
 	var names []string
 	for name := range strings.SplitSeq(strings.TrimSuffix(string(out), "\x00"), "\x00") {
-		// A file that was deleted but is still in the index is not there to check.
+		// Skip files that were deleted but are still in the index.
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil {
 			names = append(names, name)
 		}
@@ -145,7 +145,7 @@ func walk() (names []string, err error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && p != "." && (d.Name()[0] == '.' && d.Name() != ".ci" || p == "bin" || p == "dist"):
+		case d.IsDir() && isIgnoredDir(p):
 			return fs.SkipDir
 		case d.Type().IsRegular():
 			names = append(names, p)
@@ -155,8 +155,8 @@ func walk() (names []string, err error) {
 	return names, err
 }
 
-// matches tells whether a package or folder is one of the patterns: "a/b" is only
-// that, "a/b/..." is it and all below, "a/b/*" only those right below.
+// matches reports whether a package or directory matches one of the patterns. "a/b" matches itself, "a/b/..."
+// also matches everything below it, and "a/b/*" matches only its direct children.
 func matches(name string, patterns ...string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool {
 		switch {
@@ -168,4 +168,9 @@ func matches(name string, patterns ...string) bool {
 		}
 		return name == p
 	})
+}
+
+func isIgnoredDir(dir string) bool {
+	hidden := dir != "." && strings.HasPrefix(path.Base(dir), ".")
+	return slices.Contains([]string{"bin", "dist"}, dir) || (hidden && dir != ".ci")
 }

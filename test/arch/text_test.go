@@ -9,16 +9,15 @@ import (
 	"testing"
 )
 
-// TestTexts looks through all files of the project for what must not be
-// published: paths of somebody's machine, private keys, notes to oneself.
-// HOLDFAST_BANNED_WORDS (a list with commas) adds words for one run.
+// TestTexts searches all files of the project for content that must not be published: paths of a developer's
+// machine, private keys and unfinished work. HOLDFAST_BANNED_WORDS adds a comma-separated list of words.
 func TestTexts(t *testing.T) {
-	// The patterns are put together so that this file does not match itself.
+	// The patterns are concatenated so that this file does not match itself.
 	patterns := map[string]*regexp.Regexp{
-		"a path of somebody's machine": regexp.MustCompile(`(^|[^A-Za-z0-9._/<-])/(wor` + `k|tmp/brie` + `f|Use` + `rs)/[A-Za-z.]|/hom` + `e/[a-z]+/`),
-		"a private key":                regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE ` + `KEY-----`),
-		"a note to oneself":            regexp.MustCompile(`\b(TOD` + `O|FIX` + `ME|XX` + `X)\b`),
-		"a conflict of a merge":        regexp.MustCompile(`(?m)^(<<<<<<<|>>>>>>>) `),
+		"a path on a developer's machine": regexp.MustCompile(`(^|[^A-Za-z0-9._/<-])/(wor` + `k|tmp/brie` + `f|Use` + `rs)/[A-Za-z.]|/hom` + `e/[a-z]+/`),
+		"a private key":                   regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE ` + `KEY-----`),
+		"a marker for unfinished work":    regexp.MustCompile(`\b(TOD` + `O|FIX` + `ME|XX` + `X)\b`),
+		"a merge conflict marker":         regexp.MustCompile(`(?m)^(<<<<<<<|>>>>>>>) `),
 	}
 	for w := range strings.SplitSeq(os.Getenv("HOLDFAST_BANNED_WORDS"), ",") {
 		if w = strings.TrimSpace(w); w != "" {
@@ -35,7 +34,7 @@ func TestTexts(t *testing.T) {
 			t.Fatal(err)
 		}
 		if bytes.IndexByte(data, 0) >= 0 {
-			t.Errorf("%s is a binary file; the project holds sources only", name)
+			t.Errorf("%s is a binary file; the repository contains only sources", name)
 			continue
 		}
 		for what, re := range patterns {
@@ -47,7 +46,7 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// TestFileSize keeps generated and downloaded things out.
+// TestFileSize keeps build output and downloads out of the repository.
 func TestFileSize(t *testing.T) {
 	const maxKiB = 512
 	names, err := tracked()

@@ -20,11 +20,11 @@ import (
 
 func nodeName(i int) string { return fmt.Sprintf("n%03d", i) }
 
-// hundred makes a cluster of simulated nodes on a real SQLite database.
-func hundred(nodes int) (*cluster.Cluster, func()) {
+// newCluster starts a cluster of simulated nodes with a real SQLite database.
+func newCluster(nodes int) (*cluster.Cluster, func()) {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("make a folder: %v", err)
+		fatal{}.Fatalf("create a directory: %v", err)
 	}
 	c := cluster.New(fatal{}, nil)
 	c.UseStore(func() store.Store {
@@ -49,9 +49,9 @@ func hundred(nodes int) (*cluster.Cluster, func()) {
 	return c, func() { c.Close(); _ = os.RemoveAll(dir) }
 }
 
-// view measures the list of all resources.
+// view measures the resource list.
 func (b *bench) view() {
-	c, done := hundred(100)
+	c, done := newCluster(100)
 	defer done()
 	spawnMany(c, load{prefix: "v", spawns: 10000, inFlight: 64})
 	for _, m := range []struct {
@@ -68,16 +68,16 @@ func (b *bench) view() {
 			took = append(took, time.Since(t))
 			size = w.Body.Len()
 			if w.Code != http.StatusOK {
-				fatal{}.Fatalf("view answered %d", w.Code)
+				fatal{}.Fatalf("the view responded with status %d", w.Code)
 			}
 		}
 		b.add(m.what, "< "+m.limit.String(), fmt.Sprintf("%s (%d KiB)", median(took).Round(time.Millisecond/10), size/1024), median(took) < m.limit)
 	}
 }
 
-// restart measures a satellite that starts anew with 1 500 unchanged resources.
+// restart measures the restart of a satellite with 1,500 unchanged resources.
 func (b *bench) restart() {
-	c, done := hundred(1)
+	c, done := newCluster(1)
 	defer done()
 	one := v1.FlexInt(1)
 	c.Must("PUT", "/v1/resource-groups/grp", v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one}})

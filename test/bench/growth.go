@@ -12,18 +12,18 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// growth measures what a cluster ten times as large costs: what asks for one object or for a
-// page shall cost the same, and no list shall stay in memory.
+// growth compares a cluster with one ten times as large. Requests for one object or one page should take the
+// same time in both, and lists should not be held in memory.
 func (b *bench) growth() {
 	for _, definitions := range []int{10_000, 100_000} {
-		b.grown(definitions)
+		b.measureSize(definitions)
 	}
 }
 
-func (b *bench) grown(definitions int) {
+func (b *bench) measureSize(definitions int) {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("make a folder: %v", err)
+		fatal{}.Fatalf("create a directory: %v", err)
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "holdfast.db")
@@ -45,22 +45,22 @@ func (b *bench) grown(definitions int) {
 		return more
 	}
 	peak := memory(c.pid, "VmHWM")
-	before := c.rest()
+	before := c.idleMemory()
 	replicas := fmt.Sprintf("%d 000 resources: ", definitions*3/1000)
 	b.add(replicas+"start", "< "+limit(time.Second, 3*time.Second).String(), c.took.Round(time.Millisecond).String(), c.took < limit(time.Second, 3*time.Second))
-	b.add("  most resident memory until then", "< 600 MB", fmt.Sprintf("%d MB", peak/1000), peak < 600_000)
-	b.add("  resident memory at rest", "< 600 MB", fmt.Sprintf("%d MB", before/1000), before < 600_000)
+	b.add("  peak resident memory during startup", "< 600 MB", fmt.Sprintf("%d MB", peak/1000), peak < 600_000)
+	b.add("  resident memory when idle", "< 600 MB", fmt.Sprintf("%d MB", before/1000), before < 600_000)
 	for _, m := range []struct {
 		what, query string
 		limit       time.Duration
 	}{
-		{"one resource of all", "?resources=rsc05000", time.Millisecond},
-		{"a page of 500 at the beginning", "?limit=500", 15 * time.Millisecond},
-		{"a page of 500 at the end", fmt.Sprintf("?limit=500&offset=%d", definitions*3-500), 15 * time.Millisecond},
+		{"filter for one resource", "?resources=rsc05000", time.Millisecond},
+		{"first page of 500", "?limit=500", 15 * time.Millisecond},
+		{"last page of 500", fmt.Sprintf("?limit=500&offset=%d", definitions*3-500), 15 * time.Millisecond},
 		{"all", "", limit(500*time.Millisecond, 5*time.Second)},
 	} {
 		var took []time.Duration
-		for began := time.Now(); len(took) < b.runs || time.Since(began) < time.Second/4; {
+		for start := time.Now(); len(took) < b.runs || time.Since(start) < time.Second/4; {
 			t := time.Now()
 			resp, err := http.Get(c.url + "/v1/view/resources" + m.query)
 			if err == nil {
@@ -76,18 +76,18 @@ func (b *bench) grown(definitions int) {
 	}
 	more := memory(c.pid, "VmHWM") - before
 	if small {
-		// A small heap is collected seldom on purpose, see controller.CollectSeldom.
-		b.add("  most resident memory during the lists", "< 300 MB", fmt.Sprintf("%d MB", (before+more)/1000), before+more < 300_000)
+		// A small heap is deliberately collected rarely; see server.TuneGC.
+		b.add("  peak resident memory while listing", "< 300 MB", fmt.Sprintf("%d MB", (before+more)/1000), before+more < 300_000)
 	} else {
-		b.add("  most memory during the lists, above that at rest", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
+		b.add("  peak memory while listing, above idle", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
 	}
 	rate, _ := c.changes(5000, 32)
 	b.add("  changes, 32 in flight", "≥ 1000/s", fmt.Sprintf("%.0f/s", rate), rate >= 1000)
 }
 
-// rest waits until the controller has returned the memory of its start, and gives its resident
-// memory in kB. The kernel counts the peak anew from there.
-func (c started) rest() int64 {
+// idleMemory waits until the controller has released its startup memory and returns its resident memory in
+// kB. It also resets the kernel's peak counter.
+func (c started) idleMemory() int64 {
 	now := rss(c.pid)
 	for before := 2 * now; now < before; before, now = now, rss(c.pid) {
 		time.Sleep(2 * time.Second)
@@ -98,15 +98,16 @@ func (c started) rest() int64 {
 	return now
 }
 
-// changes sets a property of the first definitions, and gives the changes in a second and how long each took.
+// changes sets a property on the first count resource definitions. It returns the throughput and the latency
+// of each request.
 func (c started) changes(count, inFlight int) (perSecond float64, took []time.Duration) {
 	client := http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: inFlight}}
 	defer client.CloseIdleConnections()
 	took = make([]time.Duration, count)
 	var g errgroup.Group
 	g.SetLimit(inFlight)
-	began := time.Now()
-	body := fmt.Sprintf(`{"override_props":{"Aux/changed":"%d"}}`, began.UnixNano())
+	start := time.Now()
+	body := fmt.Sprintf(`{"override_props":{"Aux/changed":"%d"}}`, start.UnixNano())
 	for i := range count {
 		g.Go(func() error {
 			defer func(t time.Time) { took[i] = time.Since(t) }(time.Now())
@@ -119,9 +120,9 @@ func (c started) changes(count, inFlight int) (perSecond float64, took []time.Du
 				return err
 			}
 			defer resp.Body.Close()
-			answer, err := io.ReadAll(resp.Body)
+			response, err := io.ReadAll(resp.Body)
 			if resp.StatusCode >= http.StatusMultipleChoices {
-				return fmt.Errorf("%s: %s", resp.Status, answer)
+				return fmt.Errorf("%s: %s", resp.Status, response)
 			}
 			return err
 		})
@@ -129,5 +130,5 @@ func (c started) changes(count, inFlight int) (perSecond float64, took []time.Du
 	if err := g.Wait(); err != nil {
 		fatal{}.Fatalf("change a definition: %v", err)
 	}
-	return float64(count) / time.Since(began).Seconds(), took
+	return float64(count) / time.Since(start).Seconds(), took
 }

@@ -1,9 +1,9 @@
-// Command bench measures what the project promises about its speed and size, and
-// prints the median of several runs beside each target. It measures whole
-// processes where the promise is about a process, and the whole in-process cluster
-// on simulated machines where it is about many nodes: there the controller, its
-// database, 100 satellites and their simulated machines share one process and this
-// machine's processors, and a spawn costs what all of them use for it.
+// Command bench measures Holdfast's speed and memory use, and prints the median of several runs next to each
+// target.
+//
+// Targets for a single process are measured on the real binaries. Targets for large clusters are measured on
+// an in-process cluster: the controller, its database and 100 satellites with simulated hosts share one
+// process, so a spawn's cost includes the work of all of them.
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 	ctrlserver "github.com/holdfast-storage/holdfast/internal/controller/server"
 )
 
-// row is one promise with what was measured.
+// row is a target with its measured value.
 type row struct {
 	what   string
 	target string
@@ -63,18 +63,18 @@ func (fatal) Fatalf(format string, args ...any) {
 func main() {
 	b := &bench{}
 	only := ""
-	flag.StringVar(&b.bin, "bin", "bin", "folder of the binaries")
-	flag.IntVar(&b.runs, "runs", 5, "runs of each measurement; the median counts")
+	flag.StringVar(&b.bin, "bin", "bin", "directory of the binaries")
+	flag.IntVar(&b.runs, "runs", 5, "number of runs of each measurement; the median is reported")
 	flag.StringVar(&only, "only", "", "run one measurement: start, growth, closed, paced, stored, replicated, view, restart, cli, idle")
-	var look profiles
-	flag.StringVar(&look.cpu, "cpuprofile", "", "write a CPU profile of the measurements to a file")
-	flag.StringVar(&look.memory, "memprofile", "", "write what the measurements have allocated to a file")
-	flag.StringVar(&look.trace, "trace", "", "write an execution trace of the measurements to a file")
+	var profiling profiles
+	flag.StringVar(&profiling.cpu, "cpuprofile", "", "write a CPU profile of the measurements to a file")
+	flag.StringVar(&profiling.memory, "memprofile", "", "write an allocation profile of the measurements to a file")
+	flag.StringVar(&profiling.trace, "trace", "", "write an execution trace of the measurements to a file")
 	flag.Parse()
-	defer look.start()()
-	// As the controller does: memory is cheaper than the collector's time.
+	defer profiling.start()()
+	// Use the controller's garbage collector settings.
 	ctrlserver.TuneGC()
-	fmt.Printf("%d processors, shared by all that is measured and simulated; medians of %d runs\n", runtime.GOMAXPROCS(0), b.runs)
+	fmt.Printf("%d processors, shared by the controller and all simulated nodes; medians of %d runs\n", runtime.GOMAXPROCS(0), b.runs)
 	fmt.Printf("%-4s  %-62s %-22s %s\n", "", "measurement", "target", "median")
 	for _, m := range []struct {
 		name string

@@ -32,7 +32,7 @@ func freePort() int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-// fill writes a database with many objects, in the form in which they are stored.
+// fill creates a database with the given number of resource definitions and replicas per definition.
 func fill(path string, definitions, replicas int) {
 	ctx := context.Background()
 	db, err := sqlite.Open(ctx, path, slog.New(slog.DiscardHandler))
@@ -43,7 +43,7 @@ func fill(path string, definitions, replicas int) {
 	fillStore(ctx, db, definitions, replicas)
 }
 
-// fillStore spreads the replicas over a node for each hundred definitions.
+// fillStore writes the objects to db, with one node for every 100 resource definitions.
 func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
 	nodes := definitions / 100
 	lease, err := db.Lead(ctx, "bench", time.Now(), time.Minute)
@@ -79,7 +79,7 @@ func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
 	_ = db.Resign(ctx, lease)
 }
 
-// daemon starts a program and answers how to stop it.
+// daemon starts a binary and returns its command and a function that stops it.
 func (b *bench) daemon(name string, args ...string) (*exec.Cmd, func()) {
 	cmd := exec.Command(filepath.Join(b.bin, name), args...)
 	var out bytes.Buffer
@@ -95,7 +95,7 @@ func (b *bench) daemon(name string, args ...string) (*exec.Cmd, func()) {
 
 func rss(pid int) int64 { return memory(pid, "VmRSS") }
 
-// memory is a figure of /proc/PID/status, in kB.
+// memory returns a field of /proc/PID/status, in kB.
 func memory(pid int, field string) int64 {
 	data, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
 	if err != nil {
@@ -110,11 +110,11 @@ func memory(pid int, field string) int64 {
 	return 0
 }
 
-// start measures the time from the start of the process to its first answer.
+// start measures the time from the start of the controller to its first response.
 func (b *bench) start() {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("make a folder: %v", err)
+		fatal{}.Fatalf("create a directory: %v", err)
 	}
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "holdfast.db")
@@ -127,11 +127,11 @@ func (b *bench) start() {
 		mem = rss(c.pid)
 		c.stop()
 	}
-	b.add("controller start to first answer, 10 000 RDs / 30 000 resources", "< 1 s", median(took).Round(time.Millisecond).String(), median(took) < time.Second)
-	b.add("  resident memory then", "< 200 MB", fmt.Sprintf("%d MB", mem/1000), mem < 200000)
+	b.add("controller start to first response, 10 000 RDs / 30 000 resources", "< 1 s", median(took).Round(time.Millisecond).String(), median(took) < time.Second)
+	b.add("  resident memory at that point", "< 200 MB", fmt.Sprintf("%d MB", mem/1000), mem < 200000)
 }
 
-// started is a controller's process that answers.
+// started is a running controller process.
 type started struct {
 	url  string
 	pid  int
@@ -139,8 +139,8 @@ type started struct {
 	stop func()
 }
 
-// controller starts a controller on a database and waits until it knows the last definition.
-// dbKeys are further lines of the section [db].
+// controller starts a controller on a database and waits until it serves the resource definition last. dbKeys
+// are additional lines for the [db] section.
 func (b *bench) controller(dir, path, last string, dbKeys ...string) started {
 	port := freePort()
 	conf := filepath.Join(dir, "linstor.toml")
@@ -162,13 +162,13 @@ func (b *bench) controller(dir, path, last string, dbKeys ...string) started {
 			}
 		}
 		if time.Since(t) > time.Minute {
-			fatal{}.Fatalf("the controller does not answer: %v", err)
+			fatal{}.Fatalf("the controller does not respond: %v", err)
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
 }
 
-// cli measures the start of the command line program.
+// cli measures the startup time of the CLI.
 func (b *bench) cli() {
 	var took []time.Duration
 	for range b.runs * 4 {
@@ -181,11 +181,11 @@ func (b *bench) cli() {
 	b.add("CLI start (holdfast --version)", "< 30 ms", median(took).Round(100*time.Microsecond).String(), median(took) < 30*time.Millisecond)
 }
 
-// idle measures a satellite that has nothing to do.
+// idle measures the memory use of an idle satellite.
 func (b *bench) idle() {
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
 	if err != nil {
-		fatal{}.Fatalf("make a folder: %v", err)
+		fatal{}.Fatalf("create a directory: %v", err)
 	}
 	defer os.RemoveAll(dir)
 	port := freePort()

@@ -8,11 +8,10 @@ import (
 	"runtime/trace"
 )
 
-// profiles are the files that say where the measurements spend their time and memory;
-// an empty name is none.
+// profiles holds the output paths of the profiles. An empty path disables that profile.
 type profiles struct{ cpu, memory, trace string }
 
-// start begins to observe, and answers how to end it.
+// start starts profiling and returns a function that stops it.
 func (p profiles) start() (stop func()) {
 	var ends []func()
 	begin := func(name string, f func(io.Writer) error, end func()) {
@@ -24,7 +23,7 @@ func (p profiles) start() (stop func()) {
 			err = f(file)
 		}
 		if err != nil {
-			fatal{}.Fatalf("observe the measurements: %v", err)
+			fatal{}.Fatalf("start profiling: %v", err)
 		}
 		ends = append(ends, func() { end(); _ = file.Close() })
 	}
@@ -35,7 +34,7 @@ func (p profiles) start() (stop func()) {
 		var out io.Writer
 		begin(p.memory, func(w io.Writer) error { out = w; return nil }, func() {
 			if err := pprof.Lookup("allocs").WriteTo(out, 0); err != nil {
-				fatal{}.Fatalf("write what was allocated: %v", err)
+				fatal{}.Fatalf("write the allocation profile: %v", err)
 			}
 		})
 	}

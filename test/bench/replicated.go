@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// threeReplicated makes three simulated machines that share a DRBD network.
+// threeReplicated starts a cluster of three simulated nodes with DRBD.
 func threeReplicated() (*cluster.Cluster, []string) {
 	c := cluster.New(fatal{}, slog.New(slog.DiscardHandler))
 	c.Network = simhost.NewNetwork()
@@ -28,7 +28,7 @@ func threeReplicated() (*cluster.Cluster, []string) {
 	return c, nodes
 }
 
-// commands counts what the busiest machine runs while f does its work.
+// commands returns the highest number of commands that any node runs during f.
 func commands(c *cluster.Cluster, nodes []string, f func()) int {
 	for _, n := range nodes {
 		c.Node(n).Machine.ForgetCommands()
@@ -46,18 +46,18 @@ func spawnReplicated(c *cluster.Cluster, name string) {
 	awaitUpToDate(c, name)
 }
 
-// awaitUpToDate waits until a resource has nothing but good disks.
+// awaitUpToDate waits until all three replicas of a resource are UpToDate.
 func awaitUpToDate(c *cluster.Cluster, name string) {
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(2 * time.Millisecond) {
-		good := 0
+		upToDate := 0
 		for _, r := range cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources?resources="+name) {
 			for _, v := range r.Volumes {
 				if v.State != nil && v.State.DiskState == "UpToDate" {
-					good++
+					upToDate++
 				}
 			}
 		}
-		if good == 3 {
+		if upToDate == 3 {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -66,8 +66,8 @@ func awaitUpToDate(c *cluster.Cluster, name string) {
 	}
 }
 
-// replicated counts the commands of the flows of a replicated volume, and measures
-// how long twenty spawns at once take to become UpToDate.
+// replicated counts the commands that each operation on a replicated volume needs, and measures how long 20
+// concurrent spawns take to become UpToDate.
 func (b *bench) replicated() {
 	c, nodes := threeReplicated()
 	defer c.Close()
@@ -77,11 +77,11 @@ func (b *bench) replicated() {
 		run  func()
 	}{
 		{"three-replica DRBD spawn", func() { spawnReplicated(c, "data") }},
-		{"  growing it", func() {
+		{"  resize", func() {
 			c.Must("PUT", "/v1/resource-definitions/data/volume-definitions/0", v1.VolumeDefinitionModify{SizeKiB: &size})
 		}},
-		{"  taking one disk away", func() { c.Must("PUT", "/v1/resource-definitions/data/resources/n3/toggle-disk/diskless", nil) }},
-		{"  deleting it", func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) }},
+		{"  toggle to diskless", func() { c.Must("PUT", "/v1/resource-definitions/data/resources/n3/toggle-disk/diskless", nil) }},
+		{"  delete", func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) }},
 	} {
 		b.add(op.what+": commands of the busiest node", "-", fmt.Sprint(commands(c, nodes, op.run)), true)
 	}
@@ -98,5 +98,5 @@ func (b *bench) replicated() {
 		})
 		took = append(took, time.Since(begin))
 	}
-	b.add("20 three-replica DRBD spawns at once, all UpToDate", "-", fmt.Sprintf("%s, %d commands a node", median(took).Round(time.Millisecond), most), true)
+	b.add("20 three-replica DRBD spawns at once, all UpToDate", "-", fmt.Sprintf("%s, %d commands per node", median(took).Round(time.Millisecond), most), true)
 }

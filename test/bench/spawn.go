@@ -12,28 +12,27 @@ import (
 	"github.com/holdfast-storage/holdfast/test/cluster"
 )
 
-// load is a number of spawns and the way in which they arrive.
+// load describes a number of spawn requests and their arrival pattern.
 type load struct {
 	prefix, query string
 	spawns        int
-	// inFlight bounds the calls under way. Without a rate it is a closed loop: each
-	// caller sends its next call as soon as it has the answer to the last.
+	// inFlight limits the number of concurrent requests. Without a rate, the load is a closed loop: each
+	// client sends its next request as soon as it has a response.
 	inFlight int
-	// perSecond is the rate at which calls arrive; 0 is as fast as it goes.
+	// perSecond is the arrival rate; 0 means unlimited.
 	perSecond int
 }
 
-// outcome is how a load was served.
+// outcome holds the measurements for one load.
 type outcome struct {
 	took  []time.Duration
 	total time.Duration
-	// cpu is the processors' time that the whole process used: the controller, the
-	// satellites and the simulated machines.
+	// cpu is the CPU time of the entire process: the controller, the satellites and the simulated hosts.
 	cpu time.Duration
 }
 
-// spawnMany puts a load on a cluster. A call that arrives at a rate is timed from
-// when it was due, so that one that had to wait for its turn is not flattered.
+// spawnMany applies a load to a cluster. With an arrival rate, latency is measured from when a request was
+// due, so that it includes queuing time.
 func spawnMany(c *cluster.Cluster, l load) outcome {
 	var mu sync.Mutex
 	var out outcome
@@ -46,7 +45,7 @@ func spawnMany(c *cluster.Cluster, l load) outcome {
 		jobs = make(chan job, l.spawns)
 	}
 	var wg sync.WaitGroup
-	began, used := time.Now(), cpuTime()
+	start, used := time.Now(), cpuTime()
 	for range l.inFlight {
 		wg.Go(func() {
 			for j := range jobs {
@@ -63,20 +62,20 @@ func spawnMany(c *cluster.Cluster, l load) outcome {
 		})
 	}
 	for i := range l.spawns {
-		due := began
+		due := start
 		if l.perSecond > 0 {
-			due = began.Add(time.Duration(i) * time.Second / time.Duration(l.perSecond))
+			due = start.Add(time.Duration(i) * time.Second / time.Duration(l.perSecond))
 			time.Sleep(time.Until(due))
 		}
 		jobs <- job{i, due}
 	}
 	close(jobs)
 	wg.Wait()
-	out.total, out.cpu = time.Since(began), cpuTime()-used
+	out.total, out.cpu = time.Since(start), cpuTime()-used
 	return out
 }
 
-// cpuTime is what the process has used of the processors so far.
+// cpuTime returns the CPU time that the process has used.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -85,7 +84,7 @@ func cpuTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// medians are the middle values of several runs of one load.
+// medians holds the medians of several runs of one load.
 type medians struct {
 	perSecond          float64
 	p50, p99, max, cpu time.Duration
@@ -95,11 +94,11 @@ type medians struct {
 func (b *bench) spawns(l load) medians {
 	var total, p50, p99, longest, cpu []time.Duration
 	for range b.runs {
-		c, done := hundred(100)
+		c, done := newCluster(100)
 		for i := range 100 {
 			c.Node(nodeName(i)).Machine.DisableRecording()
 		}
-		// What earlier clusters have left behind is not this load's to collect.
+		// Collect the garbage of earlier runs before measuring.
 		runtime.GC()
 		o := spawnMany(c, l)
 		done()
@@ -113,27 +112,26 @@ func (b *bench) spawns(l load) medians {
 
 func (m medians) String() string {
 	tenth := 100 * time.Microsecond
-	return fmt.Sprintf("p99 %s (p50 %s, max %s; %.0f/s, CPU %s a spawn)",
+	return fmt.Sprintf("p99 %s (p50 %s, max %s; %.0f/s, CPU %s per spawn)",
 		m.p99.Round(tenth), m.p50.Round(tenth), m.max.Round(tenth), m.perSecond, m.cpu.Round(10*time.Microsecond))
 }
 
-// closed measures three-replica spawns in a closed loop at full speed: controller,
-// 100 satellites and their simulated machines share this machine's processors.
+// closed measures three-replica spawns in a closed loop.
 func (b *bench) closed() {
 	m := b.spawns(load{prefix: "r", spawns: 1000, inFlight: 16})
 	b.add("1 000 three-replica spawns on 100 satellites, 16 in flight", "≥ 300/s", fmt.Sprintf("%.0f/s", m.perSecond), m.perSecond >= 300)
-	b.add("  one call in that closed loop, all satellites done", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
+	b.add("  latency in that closed loop, until deployed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }
 
-// paced measures them as they arrive at the promised rate.
+// paced measures three-replica spawns that arrive at the target rate.
 func (b *bench) paced() {
 	m := b.spawns(load{prefix: "p", spawns: 1000, inFlight: 16, perSecond: 300})
-	b.add("  one call of 300 that arrive each second, all done", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
+	b.add("  latency at 300 requests/s, until deployed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }
 
-// stored measures calls that are answered as soon as the change is stored; the
-// satellites work on what was stored meanwhile.
+// stored measures requests that return as soon as the change is committed, while the satellites deploy in the
+// background.
 func (b *bench) stored() {
 	m := b.spawns(load{prefix: "a", query: "?wait=false", spawns: 1000, inFlight: 16})
-	b.add("  one call in a closed loop, answered when stored", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
+	b.add("  latency in a closed loop, until committed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }

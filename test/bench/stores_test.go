@@ -20,7 +20,7 @@ func BenchmarkStores(b *testing.B) {
 	log := slog.New(slog.DiscardHandler)
 	server := func(b *testing.B, s *dbserver.Server, url, user, password string) {
 		from := store.Source{URL: fmt.Sprintf(url, s.Addr), User: user, Password: password}
-		measureStore(b, all.Server(from, log), b.TempDir(), cmp.Or(s.Behind, s).Dir, fmt.Sprintf("connection_url = %q\nuser = %q\npassword = %q", from.URL, user, password))
+		measureStore(b, all.Server(from, log), b.TempDir(), cmp.Or(s.Backend, s).Dir, fmt.Sprintf("connection_url = %q\nuser = %q\npassword = %q", from.URL, user, password))
 	}
 	b.Run("SQLite", func(b *testing.B) {
 		dir := b.TempDir()
@@ -28,11 +28,11 @@ func BenchmarkStores(b *testing.B) {
 	})
 	b.Run("built-in", func(b *testing.B) {
 		dir := b.TempDir()
-		folder := embedded.Folder(filepath.Join(dir, "members"))
-		if err := folder.Create("only", dbserver.FreeAddr(b)); err != nil {
+		memberDir := embedded.Dir(filepath.Join(dir, "members"))
+		if err := memberDir.Create("only", dbserver.FreeAddr(b)); err != nil {
 			b.Fatal(err)
 		}
-		measureStore(b, all.Members(folder, log), dir, dir, "")
+		measureStore(b, all.Members(memberDir, log), dir, dir, "")
 	})
 	b.Run("PostgreSQL", func(b *testing.B) {
 		server(b, dbserver.Postgres(b, "-c", "fsync=on"), "jdbc:postgresql://%s/postgres", "holdfast", "secret")
@@ -69,7 +69,7 @@ func measureStore(b *testing.B, open all.Opener, dir, dataDir, dbKeys string) {
 
 func bytesIn(dir string) (sum int64) {
 	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil { // servers remove files as they go
+		if err == nil { // servers may remove files concurrently
 			sum += info.Size()
 		}
 		return nil

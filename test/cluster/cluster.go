@@ -1,6 +1,8 @@
-// Package cluster runs a whole cluster in one process for tests and benchmarks:
-// the real controller and the real satellites' runtime, on simulated machines and
-// an in-memory database, joined without sockets. It is never part of a product.
+// Package cluster runs a complete cluster in one process for tests and benchmarks. It uses the real
+// controller and the real satellite runtime, with simulated hosts, an in-memory database and in-process
+// connections instead of sockets. It is never linked into a released binary.
+//
+// Package clustertest adds the setups and assertions that tests share.
 package cluster
 
 import (
@@ -34,7 +36,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// TB is the part of testing.TB that a cluster needs; programs bring their own.
+// TB is the subset of testing.TB that a cluster needs. Callers other than tests provide their own
+// implementation.
 type TB interface {
 	Helper()
 	Fatalf(format string, args ...any)
@@ -48,36 +51,38 @@ type Cluster struct {
 	open  func() store.Store
 	nodes map[string]*Node
 
-	mu  sync.Mutex
-	now *Running
-	// Wire may replace the connection to a node, to lose or repeat messages.
+	mu      sync.Mutex
+	current *Running
+	// Wire, if set, wraps the connection to a node, for example to drop or duplicate messages.
 	Wire func(n *Node, p link.Peer) link.Peer
-	// Host may replace what a satellite reaches its machine through, to slow it down.
+	// Host, if set, wraps the interface through which a satellite accesses its host, for example to slow it
+	// down.
 	Host func(n *Node, h hostio.Host) hostio.Host
-	// Freezer stands for the file systems of all nodes; nil has none.
+	// Freezer freezes and thaws the file systems of all nodes. If it is nil, there are no file systems to
+	// freeze.
 	Freezer agent.Freezer
-	// Access says who may use the API of new controllers: everybody, unless it is changed.
+	// Access configures authentication for controllers that are started later. By default the API is open.
 	Access authn.Config
-	// Started is called with every new controller before it runs.
+	// Started, if set, is called with each new controller before it runs.
 	Started func(*ctrlserver.Controller)
-	// Rescan is how often satellites look at their machine without being asked.
+	// Rescan is the interval at which satellites scan their host unprompted.
 	Rescan time.Duration
-	// Bucket is where the remotes of new clusters lead to, whatever they are called.
+	// Bucket is the object store behind every remote, regardless of the remote's name.
 	Bucket *shippingtest.Bucket
-	// Others are the clusters that this one's controller reaches, by the host in their URLs, and
-	// Offers is where their nodes and this one's offer each other volumes.
+	// Others are the clusters that the controller can reach, keyed by the host in their URLs. Offers is the
+	// simulated transport over which the nodes of all these clusters exchange volumes.
 	Others map[string]*Cluster
 	Offers *shippingtest.Offers
-	// AsLinstor has the others lack the calls that LINSTOR does not know.
+	// AsLinstor makes the other clusters behave like LINSTOR: they do not serve Holdfast-only endpoints.
 	AsLinstor bool
-	// Dir is where controllers put logs and copies of their database; empty keeps none.
+	// Dir is the directory for controller logs and database backups. If it is empty, neither is written.
 	Dir string
-	// Export writes a database for such a copy.
+	// Export writes the contents of a database backup.
 	Export func(ctx context.Context, db store.Store, epoch uint64, w io.Writer) error
-	// ExtFileDirs are those that external files may be written to on new nodes.
-	FileFolders []string
-	// Network joins the machines that are added from then on, and gives them DRBD and
-	// dm-crypt; nil leaves them without.
+	// ExtFileDirs are the directories in which new nodes allow external files to be written.
+	ExtFileDirs []string
+	// Network connects the hosts that are added after it is set and provides them with DRBD and dm-crypt. If
+	// it is nil, hosts have neither.
 	Network *simhost.Network
 }
 
@@ -85,11 +90,11 @@ type Cluster struct {
 type Node struct {
 	Name    string
 	Machine *simhost.Machine
-	// DRBD is the kernel's half of replication, and LUKS that of encryption; nil
-	// without a network.
+	// DRBD and LUKS simulate the kernel side of replication and encryption. They are nil if the cluster has
+	// no Network.
 	DRBD *simhost.DRBD
 	LUKS *simhost.LUKS
-	// Address is that of the host in the network.
+	// Address is the network address of the host.
 	Address string
 
 	cluster *Cluster
@@ -99,11 +104,11 @@ type Node struct {
 	process *simhost.Process
 	stop    func()
 	cut     bool
-	// broken ends all connections that are open now.
+	// broken is closed to terminate all currently open connections.
 	broken chan struct{}
 }
 
-// New makes a cluster whose controller is not started yet.
+// New returns a cluster whose controller has not been started yet.
 func New(tb TB, log *slog.Logger) *Cluster {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -113,13 +118,16 @@ func New(tb TB, log *slog.Logger) *Cluster {
 	return c
 }
 
-// UseStore makes the controller open another database than the in-memory one.
+// Logger returns the logger of the controller and the satellites.
+func (c *Cluster) Logger() *slog.Logger { return c.log }
+
+// UseStore makes the controller use the database that open returns instead of the in-memory database.
 func (c *Cluster) UseStore(open func() store.Store) { c.open = open }
 
-// Disk is the in-memory database's disk.
+// Disk returns the simulated disk of the in-memory database.
 func (c *Cluster) Disk() *mem.Disk { return c.disk }
 
-// World is the present state.
+// World returns the current cluster state.
 func (c *Cluster) World() *model.World { return c.Controller().Engine().World() }
 
 func (c *Cluster) remote(r wire.Remote) (shipping.Store, error) {
@@ -132,11 +140,11 @@ func (c *Cluster) remote(r wire.Remote) (shipping.Store, error) {
 	return c.Bucket, nil
 }
 
-// RoundTrip carries the controller's calls to other clusters.
+// RoundTrip delivers the controller's HTTP requests to other clusters.
 func (c *Cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	if c.AsLinstor && strings.Contains(r.URL.Path, "/internal/backups/receive") {
-		said := `[{"ret_code":-4611686018427387904,"message":"Path '` + r.URL.Path + `' not found on server."}]`
-		return &http.Response{StatusCode: http.StatusNotFound, Body: io.NopCloser(strings.NewReader(said)), Header: http.Header{"Content-Type": {"application/json"}}, Request: r}, nil
+		body := `[{"ret_code":-4611686018427387904,"message":"Path '` + r.URL.Path + `' not found on server."}]`
+		return &http.Response{StatusCode: http.StatusNotFound, Body: io.NopCloser(strings.NewReader(body)), Header: http.Header{"Content-Type": {"application/json"}}, Request: r}, nil
 	}
 	other := c.Others[r.URL.Hostname()]
 	if other == nil || other.running() == nil {
@@ -167,7 +175,7 @@ func (c *Cluster) dial(n *model.Node) (link.Peer, error) {
 	return p, err
 }
 
-// AddNode makes a host with a directory /pool of a size and starts its satellite.
+// AddNode creates a host with a file system of the given size at /pool and starts its satellite.
 func (c *Cluster) AddNode(name string, poolKiB int64) *Node {
 	n := &Node{Name: name, Machine: simhost.NewMachine(name), cluster: c, broken: make(chan struct{})}
 	n.Machine.MakeDir("/pool")
@@ -185,7 +193,7 @@ func (c *Cluster) AddNode(name string, poolKiB int64) *Node {
 	return n
 }
 
-// Node finds a host.
+// Node returns the node with the given name, or nil.
 func (c *Cluster) Node(name string) *Node { return c.nodes[name] }
 
 // Start starts the host's satellite.
@@ -200,21 +208,21 @@ func (n *Node) Start(log *slog.Logger) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })
-	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", ExtFileDirs: n.cluster.FileFolders}, ag, nil)
+	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", ExtFileDirs: n.cluster.ExtFileDirs}, ag, nil)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.peer, n.agent, n.process = &direct{Peer: svc, ctx: ctx}, ag, process
 	n.stop = func() { cancel(); wg.Wait() }
 }
 
-// Agent is the running satellite's runtime.
+// Agent returns the agent of the running satellite.
 func (n *Node) Agent() *agent.Agent {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.agent
 }
 
-// Stop kills the satellite; the machine keeps running.
+// Stop kills the satellite. The host keeps running.
 func (n *Node) Stop() {
 	n.mu.Lock()
 	stop := n.stop
@@ -227,29 +235,35 @@ func (n *Node) Stop() {
 	}
 }
 
-// Must runs a mutating call that has to succeed.
+// Must sends a mutating request and fails the test unless it succeeds.
 func (c *Cluster) Must(method, path string, body any) []v1.ApiCallRc {
 	c.tb.Helper()
 	status, data := c.Call(method, path, body)
 	var rcs []v1.ApiCallRc
 	if status >= http.StatusBadRequest || json.Unmarshal(data, &rcs) != nil {
-		c.tb.Fatalf("%s %s answered %d: %s", method, path, status, data)
+		c.tb.Fatalf("%s %s returned status %d: %s", method, path, status, data)
 	}
 	return rcs
 }
 
-// Get runs a reading call that has to succeed.
-func Get[T any](c *Cluster, path string) T {
+// Fixture is a *Cluster, or a type that embeds a *Cluster.
+type Fixture interface{ cluster() *Cluster }
+
+func (c *Cluster) cluster() *Cluster { return c }
+
+// Get sends a GET request and returns the decoded response. It fails the test unless the request succeeds.
+func Get[T any](f Fixture, path string) T {
+	c := f.cluster()
 	c.tb.Helper()
 	var out T
 	status, data := c.Call("GET", path, nil)
 	if status != http.StatusOK || json.Unmarshal(data, &out) != nil {
-		c.tb.Fatalf("GET %s answered %d: %s", path, status, data)
+		c.tb.Fatalf("GET %s returned status %d: %s", path, status, data)
 	}
 	return out
 }
 
-// Register makes the node known to the controller, with a FILE_THIN pool "pool".
+// Register registers a node with the controller and creates a FILE_THIN storage pool named "pool" on it.
 func (c *Cluster) Register(name string) {
 	c.tb.Helper()
 	port := v1.FlexInt(3366)
@@ -259,7 +273,7 @@ func (c *Cluster) Register(name string) {
 		ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/pool"}})
 }
 
-// Close stops everything.
+// Close stops the controller and all satellites.
 func (c *Cluster) Close() {
 	c.StopController()
 	for _, n := range c.nodes {
@@ -267,10 +281,9 @@ func (c *Cluster) Close() {
 	}
 }
 
-// AwaitReported waits until a node's present satellite has reported a number of
-// replicas as ready since it was started.
-func (c *Cluster) AwaitReported(node string, n int, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+// AwaitReported waits until the node's current satellite has reported n replicas as ready since it started.
+func (c *Cluster) AwaitReported(node string, n int, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	ag := c.nodes[node].Agent()
 	tick := time.NewTicker(time.Millisecond)

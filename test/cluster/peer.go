@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// direct ends every call when the satellite is killed.
+// direct is an in-process peer whose calls are canceled when the satellite is killed.
 type direct struct {
 	link.Peer
 	ctx context.Context
 }
 
-func (d *direct) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report)) error {
+func (d *direct) Watch(ctx context.Context, f wire.Fence, report func(wire.Report)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(d.ctx, cancel)
 	defer stop()
-	return d.Peer.Watch(ctx, f, tell)
+	return d.Peer.Watch(ctx, f, report)
 }
 
-// Cut separates the node from the controllers, or joins it again.
+// Cut disconnects the node from the controllers if cut is true, and allows connections again otherwise.
 func (n *Node) Cut(cut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -33,14 +33,14 @@ func (n *Node) Cut(cut bool) {
 	}
 }
 
-// Dead tells whether the satellite was started but its process has ended.
+// Dead reports whether the satellite was started and its process has since exited.
 func (n *Node) Dead() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process != nil && !n.process.Alive()
 }
 
-// breakAll ends the open connections; the caller holds mu.
+// breakAll terminates all open connections. The caller must hold n.mu.
 func (n *Node) breakAll() {
 	close(n.broken)
 	n.broken = make(chan struct{})
@@ -55,7 +55,7 @@ func (n *Node) connect() (link.Peer, error) {
 	return &connection{Peer: n.peer, process: n.process, broken: n.broken}, nil
 }
 
-// connection fails for good once its node was cut off or its satellite has ended.
+// connection is a link to a satellite. It fails permanently once the node is cut off or the satellite exits.
 type connection struct {
 	link.Peer
 	process *simhost.Process
@@ -76,12 +76,12 @@ func (c *connection) check() error {
 	return nil
 }
 
-// over tells whether the connection still stands when an answer comes: what was
-// asked has happened all the same.
-func over[T any](c *connection, out T, err error) (T, error) {
+// deliverResponse returns out and err, or an error if the connection broke before the response arrived. The
+// request has taken effect in either case.
+func deliverResponse[T any](c *connection, out T, err error) (T, error) {
 	if cut := c.check(); cut != nil {
-		var none T
-		return none, cut
+		var zero T
+		return zero, cut
 	}
 	return out, err
 }
@@ -91,7 +91,7 @@ func (c *connection) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, err
 		return wire.Welcome{}, err
 	}
 	w, err := c.Peer.Hello(ctx, h)
-	return over(c, w, err)
+	return deliverResponse(c, w, err)
 }
 
 func (c *connection) Apply(ctx context.Context, s wire.Set) (wire.Applied, error) {
@@ -99,7 +99,7 @@ func (c *connection) Apply(ctx context.Context, s wire.Set) (wire.Applied, error
 		return wire.Applied{}, err
 	}
 	a, err := c.Peer.Apply(ctx, s)
-	return over(c, a, err)
+	return deliverResponse(c, a, err)
 }
 
 func (c *connection) Ping(ctx context.Context, f wire.Fence) error {
@@ -109,7 +109,7 @@ func (c *connection) Ping(ctx context.Context, f wire.Fence) error {
 	return c.Peer.Ping(ctx, f)
 }
 
-func (c *connection) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report)) error {
+func (c *connection) Watch(ctx context.Context, f wire.Fence, report func(wire.Report)) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (c *connection) Watch(ctx context.Context, f wire.Fence, tell func(wire.Rep
 			cancel(err)
 			return
 		}
-		tell(r)
+		report(r)
 	})
 	if cause := context.Cause(ctx); cause != nil {
 		return cause

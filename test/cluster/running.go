@@ -14,36 +14,35 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// Running is one run of a controller.
+// Running is a running controller instance.
 type Running struct {
 	ctl *ctrlserver.Controller
-	// calls ends the API calls that are being served, before the controller stops.
-	calls context.Context
-	hang  context.CancelFunc
-	stop  context.CancelFunc
-	done  chan struct{}
+	// requestCtx is canceled to abort in-flight API requests before the controller stops.
+	requestCtx     context.Context
+	cancelRequests context.CancelFunc
+	stop           context.CancelFunc
+	done           chan struct{}
 }
 
-// StartController starts the controller. It waits while another one holds the
-// database.
+// StartController starts the controller. It blocks while another controller holds the database.
 func (c *Cluster) StartController() {
 	ctx, stop := context.WithCancel(context.Background())
-	// A lease runs out within seconds; whoever waits longer waits for ever.
-	limit := time.AfterFunc(10*time.Minute, stop)
-	defer limit.Stop()
+	// A lease expires within seconds, so a controller that waits this long would wait forever.
+	timeout := time.AfterFunc(10*time.Minute, stop)
+	defer timeout.Stop()
 	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{Open: func(context.Context) (store.Store, error) { return c.open(), nil }, Wait: 30 * time.Second, Log: c.log,
 		Version: v1.ControllerVersion{Version: "test", RestAPIVersion: "1.28.0"}, Dial: c.dial, Remote: c.remote, Clusters: c, Access: c.Access, LogDir: c.Dir, BackupDir: c.Dir, Export: c.Export})
 	if err != nil {
 		stop()
-		c.tb.Fatalf("start the controller: %v", err)
+		c.tb.Fatalf("cannot start the controller: %v", err)
 	}
 	r := &Running{ctl: ctl, stop: stop, done: make(chan struct{})}
-	r.calls, r.hang = context.WithCancel(ctx)
+	r.requestCtx, r.cancelRequests = context.WithCancel(ctx)
 	if c.Started != nil {
 		c.Started(ctl)
 	}
 	c.mu.Lock()
-	c.now = r
+	c.current = r
 	c.mu.Unlock()
 	go func() {
 		defer close(r.done)
@@ -51,34 +50,34 @@ func (c *Cluster) StartController() {
 	}()
 }
 
-// Release leaves the controller running, but no longer as the cluster's one, so
-// that another can be started next to it.
+// Release detaches the controller from the cluster without stopping it, so that a second controller can be
+// started alongside it.
 func (c *Cluster) Release() *Running {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := c.now
-	c.now = nil
+	r := c.current
+	c.current = nil
 	return r
 }
 
-// StopController stops the controller in an orderly way.
+// StopController shuts the controller down gracefully.
 func (c *Cluster) StopController() {
 	if r := c.Release(); r != nil {
 		r.Stop()
 	}
 }
 
-// Stop stops this run in an orderly way.
+// Stop shuts this instance down gracefully.
 func (r *Running) Stop() {
-	r.hang()
+	r.cancelRequests()
 	r.stop()
 	<-r.done
 }
 
-// Controller is the controller of this run.
+// Controller returns the controller of this instance.
 func (r *Running) Controller() *ctrlserver.Controller { return r.ctl }
 
-// Controller is the running controller, nil for none.
+// Controller returns the running controller, or nil if there is none.
 func (c *Cluster) Controller() *ctrlserver.Controller {
 	if r := c.running(); r != nil {
 		return r.ctl
@@ -89,11 +88,11 @@ func (c *Cluster) Controller() *ctrlserver.Controller {
 func (c *Cluster) running() *Running {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.now
+	return c.current
 }
 
-// Call runs one API call and answers status and body; without a controller it is
-// refused as unavailable.
+// Call sends an API request and returns the status and body of the response. If no controller is running, the
+// status is 503 Service Unavailable.
 func (c *Cluster) Call(method, path string, body any) (int, []byte) {
 	if r := c.running(); r != nil {
 		return r.Call(method, path, body)
@@ -101,22 +100,23 @@ func (c *Cluster) Call(method, path string, body any) (int, []byte) {
 	return http.StatusServiceUnavailable, nil
 }
 
-// Call runs one API call on this controller.
+// Call sends an API request to this controller instance.
 func (r *Running) Call(method, path string, body any) (int, []byte) {
 	var in bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&in).Encode(body); err != nil {
-			panic(fmt.Sprintf("encode the body of %s %s: %v", method, path, err))
+			panic(fmt.Sprintf("cannot encode the body of %s %s: %v", method, path, err))
 		}
 	}
-	req, err := http.NewRequestWithContext(r.calls, method, path, &in)
+	req, err := http.NewRequestWithContext(r.requestCtx, method, path, &in)
 	if err != nil {
-		panic(fmt.Sprintf("make the request %s %s: %v", method, path, err))
+		panic(fmt.Sprintf("cannot create the request %s %s: %v", method, path, err))
 	}
 	if body == nil {
 		req.Body, req.ContentLength = http.NoBody, 0
 	}
-	// As a server shows it; httptest would write the request down and read it again.
+	// Set the fields that a server would set. httptest.NewRequest would serialize the request and parse it
+	// again.
 	req.RequestURI, req.RemoteAddr = path, "192.0.2.1:1234"
 	w := httptest.NewRecorder()
 	r.ctl.API().ServeHTTP(w, req)

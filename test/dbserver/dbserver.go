@@ -1,6 +1,6 @@
-// Package dbserver starts the real servers of the databases that a controller may use,
-// in a temporary folder and as an unprivileged user, for the length of a test. What they
-// write survives their death, but not that of the machine: that saves time.
+// Package dbserver starts real database servers for the duration of a test. Each server runs as an
+// unprivileged user in a temporary directory. To save time, the servers are configured so that their data
+// survives a crash of the server but not of the host.
 package dbserver
 
 import (
@@ -22,22 +22,22 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// Server is a server that runs until the test ends.
+// Server is a database server that runs until the test ends.
 type Server struct {
 	// Addr is HOST:PORT.
 	Addr string
-	// Dir is the server's own folder.
+	// Dir is the server's working directory.
 	Dir string
-	// Behind is the server that keeps this server's data; nil where they are in Dir.
-	Behind *Server
-	t      testing.TB
-	argv   []string
-	run    *exec.Cmd
-	// answers tells whether the server is ready.
-	answers func(context.Context, *Server) error
+	// Backend is the server that stores this server's data, or nil if the data is in Dir.
+	Backend *Server
+	t       testing.TB
+	argv    []string
+	cmd     *exec.Cmd
+	// checkReady returns nil once the server is ready.
+	checkReady func(context.Context, *Server) error
 }
 
-// Start starts the server, again after Kill.
+// Start starts the server, or restarts it after Kill.
 func (s *Server) Start() {
 	s.t.Helper()
 	log, err := os.Create(filepath.Join(s.Dir, "log"))
@@ -45,17 +45,17 @@ func (s *Server) Start() {
 		s.t.Fatal(err)
 	}
 	defer log.Close()
-	s.run = exec.Command(s.argv[0], s.argv[1:]...)
-	s.run.Stdout, s.run.Stderr = log, log
-	s.run.Dir, s.run.SysProcAttr = s.Dir, unprivileged(s.t)
-	s.run.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	if err := s.run.Start(); err != nil {
+	s.cmd = exec.Command(s.argv[0], s.argv[1:]...)
+	s.cmd.Stdout, s.cmd.Stderr = log, log
+	s.cmd.Dir, s.cmd.SysProcAttr = s.Dir, unprivileged(s.t)
+	s.cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for {
-		err := s.answers(ctx, s)
+		err := s.checkReady(ctx, s)
 		if err == nil {
 			return
 		}
@@ -63,26 +63,26 @@ func (s *Server) Start() {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
 			text, _ := os.ReadFile(log.Name())
-			s.t.Fatalf("%s does not start: %v\n%s", s.argv[0], err, text)
+			s.t.Fatalf("%s failed to start: %v\n%s", s.argv[0], err, text)
 		}
 	}
 }
 
-// Kill ends the server as a power failure does.
+// Kill kills the server with SIGKILL to simulate a crash.
 func (s *Server) Kill() {
-	if s.run == nil {
+	if s.cmd == nil {
 		return
 	}
-	_ = s.run.Process.Kill()
-	_ = s.run.Wait()
-	s.run = nil
+	_ = s.cmd.Process.Kill()
+	_ = s.cmd.Wait()
+	s.cmd = nil
 }
 
 // Signal sends a signal to the server's main process, such as SIGSTOP to stall it.
-func (s *Server) Signal(signal os.Signal) error { return s.run.Process.Signal(signal) }
+func (s *Server) Signal(signal os.Signal) error { return s.cmd.Process.Signal(signal) }
 
-// Configure replaces one of the server's own files. All files in its folder then belong to
-// the server's user, who alone can read them.
+// Configure replaces a file in the server's directory. Afterwards the files in the directory are owned by the
+// server's user and readable only by that user.
 func (s *Server) Configure(name, text string) {
 	s.t.Helper()
 	if err := os.WriteFile(filepath.Join(s.Dir, name), []byte(text), 0o600); err != nil {
@@ -91,7 +91,7 @@ func (s *Server) Configure(name, text string) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	uid, gid := nobody(s.t)
+	uid, gid := unprivilegedIDs(s.t)
 	files, _ := filepath.Glob(filepath.Join(s.Dir, "*.*"))
 	for _, f := range append(files, filepath.Join(s.Dir, name)) {
 		if err := errors.Join(os.Chown(f, uid, gid), os.Chmod(f, 0o600)); err != nil {
@@ -100,17 +100,18 @@ func (s *Server) Configure(name, text string) {
 	}
 }
 
-// unprivileged lets a program run as nobody: database servers refuse to run as root.
+// unprivileged returns the attributes that run a process as an unprivileged user, because database servers
+// refuse to run as root.
 func unprivileged(t testing.TB) *syscall.SysProcAttr {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		return &syscall.SysProcAttr{}
 	}
-	uid, gid := nobody(t)
+	uid, gid := unprivilegedIDs(t)
 	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
 }
 
-func nobody(t testing.TB) (uid, gid int) {
+func unprivilegedIDs(t testing.TB) (uid, gid int) {
 	t.Helper()
 	u, err := user.Lookup("nobody")
 	if err != nil {
@@ -119,13 +120,13 @@ func nobody(t testing.TB) (uid, gid int) {
 	uid, err1 := strconv.Atoi(u.Uid)
 	gid, err2 := strconv.Atoi(u.Gid)
 	if err1 != nil || err2 != nil {
-		t.Fatalf("user nobody has the identities %s and %s", u.Uid, u.Gid)
+		t.Fatalf("the unprivileged user has an invalid UID %s or GID %s", u.Uid, u.Gid)
 	}
 	return uid, gid
 }
 
-// folder makes a folder that belongs to the server's user.
-func folder(t testing.TB) string {
+// tempDir creates a directory that is owned by the server's user.
+func tempDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "holdfast-db-")
 	if err != nil {
@@ -133,7 +134,7 @@ func folder(t testing.TB) string {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	if os.Geteuid() == 0 {
-		uid, gid := nobody(t)
+		uid, gid := unprivilegedIDs(t)
 		if err := os.Chown(dir, uid, gid); err != nil {
 			t.Fatal(err)
 		}
@@ -141,8 +142,8 @@ func folder(t testing.TB) string {
 	return dir
 }
 
-// command runs a program as the server's user.
-func command(t testing.TB, dir string, argv ...string) {
+// runCommand runs a command as the server's user.
+func runCommand(t testing.TB, dir string, argv ...string) {
 	t.Helper()
 	c := exec.Command(argv[0], argv[1:]...)
 	var out bytes.Buffer
@@ -153,7 +154,7 @@ func command(t testing.TB, dir string, argv ...string) {
 	}
 }
 
-// FreeAddr is an address of this host that nobody listens on.
+// FreeAddr returns a local address with an unused port.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -169,10 +170,13 @@ func port(addr string) string {
 	return p
 }
 
-// program finds a program, also where Debian keeps those of PostgreSQL; it skips the test
-// where there is none.
-func program(t testing.TB, name string) string {
+// findBinary returns the path of a binary, also searching Debian's PostgreSQL directories. It skips the test
+// if the binary is not installed.
+func findBinary(t testing.TB, name string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("database servers are not started with -short")
+	}
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
 	slices.Sort(found)
 	if len(found) > 0 {
@@ -189,8 +193,8 @@ func program(t testing.TB, name string) string {
 	return path
 }
 
-// listening tells whether somebody accepts connections.
-func listening(ctx context.Context, s *Server) error {
+// checkListening returns nil if the server accepts connections.
+func checkListening(ctx context.Context, s *Server) error {
 	c, err := new(net.Dialer).DialContext(ctx, "tcp", s.Addr)
 	if err != nil {
 		return err
@@ -201,36 +205,36 @@ func listening(ctx context.Context, s *Server) error {
 func start(t testing.TB, s *Server) *Server {
 	t.Helper()
 	s.t = t
-	if s.answers == nil {
-		s.answers = listening
+	if s.checkReady == nil {
+		s.checkReady = checkListening
 	}
 	t.Cleanup(s.Kill)
 	s.Start()
 	return s
 }
 
-// Postgres starts PostgreSQL. Its user is holdfast, with the password secret.
+// Postgres starts PostgreSQL with the user "holdfast" and the password "secret".
 func Postgres(t testing.TB, options ...string) *Server {
 	t.Helper()
-	initdb, postgres := program(t, "initdb"), program(t, "postgres")
-	dir, addr := folder(t), FreeAddr(t)
+	initdb, postgres := findBinary(t, "initdb"), findBinary(t, "postgres")
+	dir, addr := tempDir(t), FreeAddr(t)
 	password := filepath.Join(dir, "password")
 	if err := os.WriteFile(password, []byte("secret\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	data := filepath.Join(dir, "data")
-	command(t, dir, initdb, "-D", data, "-U", "holdfast", "-A", "scram-sha-256", "--pwfile", password, "--no-sync", "--locale=C", "-E", "UTF8")
+	runCommand(t, dir, initdb, "-D", data, "-U", "holdfast", "-A", "scram-sha-256", "--pwfile", password, "--no-sync", "--locale=C", "-E", "UTF8")
 	argv := []string{postgres, "-D", data, "-h", "127.0.0.1", "-p", port(addr), "-k", dir, "-c", "fsync=off"}
 	return start(t, &Server{Addr: addr, Dir: dir, argv: append(argv, options...)})
 }
 
-// MariaDB starts MariaDB. Its user is holdfast, with the password secret.
+// MariaDB starts MariaDB with the user "holdfast" and the password "secret".
 func MariaDB(t testing.TB, options ...string) *Server {
 	t.Helper()
-	install, server := program(t, "mariadb-install-db"), program(t, "mariadbd")
-	dir, addr := folder(t), FreeAddr(t)
+	install, server := findBinary(t, "mariadb-install-db"), findBinary(t, "mariadbd")
+	dir, addr := tempDir(t), FreeAddr(t)
 	data := filepath.Join(dir, "data")
-	command(t, dir, install, "--no-defaults", "--datadir="+data, "--auth-root-authentication-method=normal", "--skip-test-db", "--innodb-log-file-size=16M")
+	runCommand(t, dir, install, "--no-defaults", "--datadir="+data, "--auth-root-authentication-method=normal", "--skip-test-db", "--innodb-log-file-size=16M")
 	grant := filepath.Join(dir, "grant.sql")
 	text := "CREATE USER IF NOT EXISTS holdfast@'%' IDENTIFIED BY 'secret';\nGRANT ALL ON *.* TO holdfast@'%' WITH GRANT OPTION;\n"
 	if err := os.WriteFile(grant, []byte(text), 0o644); err != nil {
@@ -241,11 +245,11 @@ func MariaDB(t testing.TB, options ...string) *Server {
 	return start(t, &Server{Addr: addr, Dir: dir, argv: append(argv, options...)})
 }
 
-// Etcd starts etcd with one member.
+// Etcd starts a single-member etcd cluster.
 func Etcd(t testing.TB, options ...string) *Server {
 	t.Helper()
-	etcd := program(t, "etcd")
-	dir, addr, peer := folder(t), FreeAddr(t), FreeAddr(t)
+	etcd := findBinary(t, "etcd")
+	dir, addr, peer := tempDir(t), FreeAddr(t), FreeAddr(t)
 	url := "http://" + addr
 	argv := []string{etcd, "--data-dir", filepath.Join(dir, "data"), "--listen-client-urls", url, "--advertise-client-urls", url,
 		"--listen-peer-urls", "http://" + peer, "--initial-advertise-peer-urls", "http://" + peer, "--initial-cluster", fmt.Sprintf("default=http://%s", peer)}

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-// Faulty returns the address of a proxy that treats every write of a client as a request for f.
+// Faulty starts a proxy that passes each write from a client through the fault injector f, and returns the
+// proxy's address.
 func Faulty(t testing.TB, server string, f *storetest.Faults) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -34,9 +35,9 @@ func proxy(client net.Conn, addr string, f *storetest.Faults) {
 	if err != nil {
 		return
 	}
-	ended := make(chan struct{})
+	serverClosed := make(chan struct{})
 	go func() {
-		defer close(ended)
+		defer close(serverClosed)
 		_, _ = io.Copy(client, server)
 		_, _ = io.Copy(io.Discard, server)
 		_ = client.Close()
@@ -48,14 +49,15 @@ func proxy(client net.Conn, addr string, f *storetest.Faults) {
 			_ = server.Close()
 			return
 		}
-		// The server ends the session after the last request, so finish returns when that has taken effect.
+		// The server closes the session after the last request, so finish returns once that request has taken
+		// effect.
 		finish := func(apply bool) {
 			_ = client.Close()
 			if apply {
 				_, _ = server.Write(buf[:n])
 			}
 			_ = server.(*net.TCPConn).CloseWrite()
-			<-ended
+			<-serverClosed
 			_ = server.Close()
 		}
 		if !f.Pass(finish) {

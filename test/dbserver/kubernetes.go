@@ -15,18 +15,18 @@ import (
 	"testing"
 )
 
-// Kubernetes starts an API server of Kubernetes, with an etcd. Like 'kubectl proxy', its address
-// takes plain HTTP and lets everybody do everything.
+// Kubernetes starts a Kubernetes API server and its etcd. Like 'kubectl proxy', the returned address accepts
+// plain HTTP and grants full access without authentication.
 func Kubernetes(t testing.TB) *Server {
 	t.Helper()
 	binary, err := exec.LookPath("kube-apiserver")
 	if err != nil {
-		t.Skip("there is no kube-apiserver here")
+		t.Skip("kube-apiserver is not installed")
 	}
-	behind := Etcd(t)
-	dir, addr := folder(t), FreeAddr(t)
+	backend := Etcd(t)
+	dir, addr := tempDir(t), FreeAddr(t)
 	key, tokens := filepath.Join(dir, "key.pem"), filepath.Join(dir, "tokens.csv")
-	command(t, dir, "openssl", "genrsa", "-out", key, "2048") // for service accounts, of which there are none
+	runCommand(t, dir, "openssl", "genrsa", "-out", key, "2048") // required service account key; never used
 	if err := os.WriteFile(tokens, []byte("secret,admin,1,system:masters\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -41,26 +41,26 @@ func Kubernetes(t testing.TB) *Server {
 			w.WriteHeader(http.StatusBadGateway)
 		},
 	}
-	front := httptest.NewServer(proxy)
-	t.Cleanup(front.Close)
-	return start(t, &Server{Addr: strings.TrimPrefix(front.URL, "http://"), Dir: dir, Behind: behind, answers: ready,
-		argv: []string{binary, "--etcd-servers", "http://" + behind.Addr, "--cert-dir", filepath.Join(dir, "cert"), "--bind-address", "127.0.0.1", "--secure-port", port(addr),
+	proxyServer := httptest.NewServer(proxy)
+	t.Cleanup(proxyServer.Close)
+	return start(t, &Server{Addr: strings.TrimPrefix(proxyServer.URL, "http://"), Dir: dir, Backend: backend, checkReady: checkReadyz,
+		argv: []string{binary, "--etcd-servers", "http://" + backend.Addr, "--cert-dir", filepath.Join(dir, "cert"), "--bind-address", "127.0.0.1", "--secure-port", port(addr),
 			"--advertise-address", "127.0.0.1", "--service-cluster-ip-range", "10.96.0.0/16", "--service-account-issuer", "https://kubernetes.default.svc",
 			"--service-account-key-file", key, "--service-account-signing-key-file", key, "--token-auth-file", tokens, "--authorization-mode", "RBAC", "--allow-privileged"}})
 }
 
-func ready(ctx context.Context, s *Server) error {
+func checkReadyz(ctx context.Context, s *Server) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.Addr+"/readyz", nil)
 	if err != nil {
 		return err
 	}
-	got, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return err
 	}
-	defer got.Body.Close()
-	if got.StatusCode != http.StatusOK {
-		return fmt.Errorf("the API server says %s", got.Status)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("the API server responded with %s", resp.Status)
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Starts a small cluster on this machine and does with it what a user would do.
+# Starts a small cluster on this host and demonstrates basic operations.
 #   demo.sh up      three satellites with FILE_THIN pools on real loop devices (root)
 #   demo.sh up 100  the same on 100 simulated nodes (no root, nothing is touched)
-#   demo.sh down    removes what 'up' has made, and nothing else
+#   demo.sh down    removes what 'up' has created, and nothing else
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")/../.." && pwd)
@@ -24,11 +24,11 @@ check() {
   for b in holdfast holdfast-controller holdfast-satellite; do
     [ -x "$bin/$b" ] || die "$bin/$b is missing" "Run 'make demo', which builds it first."
   done
-  [ -e "$dir" ] && [ ! -e "$marker" ] && die "$dir exists and is not from a demo" "Move it away, or set HOLDFAST_DEMO_DIR to another folder."
-  [ -e "$marker" ] && die "an earlier demo is still there ($dir)" "Remove it with 'make demo-down' and try again."
-  taken "$port" && die "port $port is taken by another program" "Stop that program ('ss -ltnp' shows it), or set HOLDFAST_DEMO_PORT to another port."
+  [ -e "$dir" ] && [ ! -e "$marker" ] && die "$dir exists and is not from a demo" "Move it, or set HOLDFAST_DEMO_DIR to another directory."
+  [ -e "$marker" ] && die "an earlier demo still exists ($dir)" "Remove it with 'make demo-down' and try again."
+  taken "$port" && die "port $port is already in use" "Stop the process that uses it ('ss -ltnp' shows it), or set HOLDFAST_DEMO_PORT to another port."
   for i in $(seq 0 $(($1 - 1))); do
-    taken $((satellite_port + i)) && die "port $((satellite_port + i)) is taken by another program" "Set HOLDFAST_DEMO_SATELLITE_PORT to the first of $1 free ports."
+    taken $((satellite_port + i)) && die "port $((satellite_port + i)) is already in use" "Set HOLDFAST_DEMO_SATELLITE_PORT to the first of $1 free ports."
   done
   return 0
 }
@@ -38,7 +38,7 @@ check_real() {
   for t in losetup truncate mkfs.ext4 mount findmnt; do
     command -v "$t" >/dev/null || die "the command '$t' is missing" "Install it (packages util-linux, coreutils, e2fsprogs), or use 'make demo SIM=100'."
   done
-  losetup -f >/dev/null 2>&1 || die "this kernel gives no loop device" "Load the module 'loop', or use 'make demo SIM=100'."
+  losetup -f >/dev/null 2>&1 || die "no loop device is available" "Load the module 'loop', or use 'make demo SIM=100'."
 }
 
 start() { # name, command…
@@ -72,19 +72,19 @@ start_real() {
 add_nodes() { # number, pool directory of a node
   for i in $(seq 1 "$1"); do
     cli node create "demo-$i" 127.0.0.1 --port $((satellite_port + i - 1)) >"$dir/last.out" || { cat "$dir/last.out"; die "node demo-$i could not be added"; }
-    cli storage-pool create filethin "demo-$i" pool "$(printf "$2" "$i")" >"$dir/last.out" || { cat "$dir/last.out"; die "the storage pool of demo-$i could not be made"; }
+    cli storage-pool create filethin "demo-$i" pool "$(printf "$2" "$i")" >"$dir/last.out" || { cat "$dir/last.out"; die "the storage pool of demo-$i could not be created"; }
   done
 }
 
-# replicated shows a volume with DRBD: on simulated nodes, for each node has to have a
-# kernel of its own.
+# replicated demonstrates a DRBD volume. It needs simulated nodes, because each DRBD node needs its
+# own kernel.
 replicated() { # number of nodes
   if [ "$1" -lt 3 ]; then
-    say "No replicated volume is shown: it takes 3 nodes (make demo SIM=3)"; return
+    say "No replicated volume is shown: it needs 3 nodes (make demo SIM=3)"; return
   fi
-  say "Make a replicated volume: three copies, kept the same by DRBD (simulated)"
+  say "Create a volume with three DRBD replicas (simulated)"
   for i in 1 2 3; do
-    cli storage-pool create filethin "demo-$i" fast /fast >"$dir/last.out" || { cat "$dir/last.out"; die "the pool for caches of demo-$i could not be made"; }
+    cli storage-pool create filethin "demo-$i" fast /fast >"$dir/last.out" || { cat "$dir/last.out"; die "the pool for caches of demo-$i could not be created"; }
   done
   show resource-group create safe --place-count 3 --storage-pool pool
   show volume-group create safe
@@ -98,7 +98,7 @@ settled() { ! cli resource list -r "$1" | grep -q 'Connecting\|Unconnected\|Inco
 no_replication() {
   say "No replicated volume is shown here"
   if modinfo drbd 2>/dev/null | grep -q '^version: *9'; then
-    echo "This kernel has DRBD 9, but the three satellites share it, and DRBD wants a kernel per node."
+    echo "This kernel has DRBD 9, but the three satellites share it, and DRBD needs one kernel per node."
   else
     echo "Replication needs the kernel module of DRBD 9 on every node; this kernel does not have it."
   fi
@@ -154,9 +154,9 @@ up() {
     for i in 1 "$nodes"; do wait_for "satellite demo-$i" taken $((satellite_port + i - 1)); done
     add_nodes "$nodes" /pool
   fi
-  # The pools share this machine's file system, however full it is already.
-  cli controller set-property Autoplacer/MinThinFreeSpace 1GiB >"$dir/last.out" || { cat "$dir/last.out"; die "the limit of free space could not be set"; }
-  say "Make a resource group without replication (one disk per volume) and spawn volumes from it"
+  # The pools share the host's file system, which may already be mostly full.
+  cli controller set-property Autoplacer/MinThinFreeSpace 1GiB >"$dir/last.out" || { cat "$dir/last.out"; die "cannot set the free space limit"; }
+  say "Create a resource group without replication (one disk per volume) and spawn volumes from it"
   show resource-group create web --place-count 1 --layer-list storage --storage-pool pool
   show volume-group create web
   for r in alpha beta; do show resource-group spawn-resources web "$r" 400M; done
@@ -165,7 +165,7 @@ up() {
     show volume-definition set-size alpha 0 600M
   fi
   if [ $real = 1 ]; then no_replication; else replicated "$nodes"; fi
-  say "What there is now"
+  say "List the cluster's objects"
   if [ "$nodes" -le 10 ]; then tables; else show resource list; show volume list; show resource-group list; fi
   say "What would happen if we spawned a volume that is too large?"
   show --dry-run resource-group spawn-resources web huge 100T >"$dir/last.out" || true
@@ -173,7 +173,7 @@ up() {
   cat <<EOT
 
 == The cluster is running.
-Look around:   export LS_CONTROLLERS=127.0.0.1:$port LS_BEARER_TOKEN_FILE=$dir/auth.json PATH=$bin:\$PATH
+Explore:       export LS_CONTROLLERS=127.0.0.1:$port LS_BEARER_TOKEN_FILE=$dir/auth.json PATH=$bin:\$PATH
                linstor node list
                linstor resource list
                linstor volume list
@@ -186,11 +186,11 @@ Stop:          make demo-down
 EOT
 }
 
-# stop_one ends a process only if it still is the program that we started.
+# stop_one stops a process only if it is still the binary that the demo started.
 stop_one() {
   local pid exe; read -r pid exe <"$1"
   local now; now=$(readlink "/proc/$pid/exe" 2>/dev/null || true)
-  # A program that was built anew meanwhile shows as deleted.
+  # A binary that has been rebuilt since shows as deleted.
   [ "${now% (deleted)}" = "$exe" ] || return 0
   kill "$pid" 2>/dev/null || return 0
   for _ in $(seq 1 100); do kill -0 "$pid" 2>/dev/null || return 0; sleep 0.1; done
@@ -199,10 +199,10 @@ stop_one() {
 
 down() {
   [ -e "$dir" ] || { echo "There is no demo."; return; }
-  [ -e "$marker" ] || die "$dir is not from a demo; it is left alone"
+  [ -e "$marker" ] || die "$dir is not from a demo; it is not removed"
   for p in "$dir"/*.pid; do [ -e "$p" ] && stop_one "$p"; done
   if command -v losetup >/dev/null && [ "$(id -u)" = 0 ]; then
-    # Only loop devices whose image is in the demo's own folder.
+    # Only loop devices whose image is in the demo's own directory.
     losetup --list --noheadings --output NAME,BACK-FILE | while read -r dev file _; do
       case $file in
         "$dir"/demo-*/pool/*)
@@ -213,7 +213,7 @@ down() {
     ! findmnt -rno TARGET "$dir/mnt" >/dev/null || umount "$dir/mnt"
   fi
   rm -rf "$dir"
-  echo "The demo is gone: processes, devices and files."
+  echo "Removed the demo's processes, devices and files."
 }
 
 case ${1:-} in

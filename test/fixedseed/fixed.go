@@ -1,6 +1,5 @@
-// Package fixedseed makes property tests give the same answer every time: what the test
-// suite says about a commit must not depend on luck. New cases are looked for with
-// `make explore`.
+// Package fixedseed makes property tests deterministic, so that the result of the test suite does not depend
+// on chance. Use `make explore` to search for new failing cases.
 package fixedseed
 
 import (
@@ -9,11 +8,10 @@ import (
 	"testing"
 )
 
-// Explore is the environment variable that asks for new random cases.
+// Explore is the environment variable that enables random seeds.
 const Explore = "HOLDFAST_EXPLORE"
 
-// Cases runs a package's tests with the same generated cases each time, unless the
-// command line or Explore says otherwise.
+// Cases runs a package's tests with a fixed seed, unless -rapid.seed or the variable Explore is set.
 func Cases(m *testing.M) {
 	flag.Parse()
 	if f := flag.Lookup("rapid.seed"); f != nil && f.Value.String() == f.DefValue && os.Getenv(Explore) == "" {

@@ -1,4 +1,4 @@
-// Package golinstor has tests with LINBIT's unmodified Go client.
+// Package golinstor tests Holdfast with LINBIT's unmodified Go client.
 package golinstor
 
 import (
@@ -21,9 +21,9 @@ import (
 
 const gib = 1 << 20 // in KiB
 
-// guarded is a cluster of three nodes that asks for tokens. as gives the client of somebody who has
-// one, found as programs find it: in the environment.
-func guarded(t *testing.T) (as func(token string) *client.Client, root string) {
+// authenticatedCluster starts a three-node cluster that requires tokens. It returns the administrator's token
+// and a function that creates a client for a token, configured through the environment as in production.
+func authenticatedCluster(t *testing.T) (clientFor func(token string) *client.Client, root string) {
 	t.Helper()
 	c := cluster.New(t, nil)
 	c.Network = simhost.NewNetwork()
@@ -51,7 +51,7 @@ func guarded(t *testing.T) (as func(token string) *client.Client, root string) {
 	}, root
 }
 
-// step is a call; others of a list rest on what it has done.
+// step is the result of one request. Later steps in a list depend on earlier ones.
 type step struct {
 	name string
 	err  error
@@ -66,10 +66,10 @@ func must(t *testing.T, steps ...step) {
 	}
 }
 
-// TestLifeOfAVolume goes through what provisioners do, from an empty cluster to an empty one.
-func TestLifeOfAVolume(t *testing.T) {
-	as, root := guarded(t)
-	c, ctx := as(root), t.Context()
+// TestVolumeLifecycle performs the operations of a typical provisioner and then deletes everything.
+func TestVolumeLifecycle(t *testing.T) {
+	clientFor, root := authenticatedCluster(t)
+	c, ctx := clientFor(root), t.Context()
 	must(t,
 		step{"group", c.ResourceGroups.Create(ctx, client.ResourceGroup{Name: "web", SelectFilter: client.AutoSelectFilter{PlaceCount: 2, StoragePool: "pool"}})},
 		step{"volume group", c.ResourceGroups.CreateVolumeGroup(ctx, "web", client.VolumeGroup{})},
@@ -87,10 +87,10 @@ func TestLifeOfAVolume(t *testing.T) {
 	if err != nil || vd.SizeKib != 131072 {
 		t.Errorf("the volume is %+v, %v", vd, err)
 	}
-	// The client panics now and then when it is told to close a stream.
-	listening, hangUp := context.WithCancel(ctx)
-	defer hangUp()
-	events, err := c.Events.DRBDPromotion(listening, "current")
+	// Cancel the context instead of closing the stream, because the client's Close occasionally panics.
+	streamCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	events, err := c.Events.DRBDPromotion(streamCtx, "current")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,11 +105,11 @@ func TestLifeOfAVolume(t *testing.T) {
 		step{"delete group", c.ResourceGroups.Delete(ctx, "web")},
 	)
 	if _, err := c.ResourceDefinitions.Get(ctx, "data"); !errors.Is(err, client.NotFoundError) {
-		t.Errorf("what is gone is answered with %v", err)
+		t.Errorf("reading a deleted resource definition returned %v", err)
 	}
 }
 
-// newToken makes a token with a role, for which the client has no call.
+// newToken creates a token with a role, which the client has no method for.
 func newToken(t *testing.T, root, role string) string {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, os.Getenv(client.ControllerUrlEnv)+"/v1/controller/auth/token",
@@ -118,13 +118,13 @@ func newToken(t *testing.T, root, role string) string {
 		t.Fatal(err)
 	}
 	r.Header.Set("Authorization", "Bearer "+root)
-	answer, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	var rcs []client.ApiCallRc
-	if err := json.NewDecoder(answer.Body).Decode(&rcs); err != nil || len(rcs) == 0 || rcs[0].ObjRefs["token"] == "" {
+	if err := json.NewDecoder(resp.Body).Decode(&rcs); err != nil || len(rcs) == 0 || rcs[0].ObjRefs["token"] == "" {
 		t.Fatalf("no token: %+v, %v", rcs, err)
 	}
 	return rcs[0].ObjRefs["token"]
@@ -132,9 +132,9 @@ func newToken(t *testing.T, root, role string) string {
 
 func second[T any](_ T, err error) error { return err }
 
-// TestRoles: a refusal reaches the program as one of LINSTOR's errors.
+// TestRoles checks that a denied request reaches the client as a LINSTOR API error.
 func TestRoles(t *testing.T) {
-	as, root := guarded(t)
+	clientFor, root := authenticatedCluster(t)
 	ctx := t.Context()
 	change := func(c *client.Client) error {
 		return c.Controller.Modify(ctx, client.GenericPropsModify{OverrideProps: client.OverrideProps{"Aux/x": "1"}})
@@ -146,12 +146,12 @@ func TestRoles(t *testing.T) {
 		who, token                      string
 		maySee, mayDefine, mayConfigure bool
 	}{
-		{"nobody", "wrong", false, false, false},
+		{"unknown token", "wrong", false, false, false},
 		{"reader", newToken(t, root, "reader"), true, false, false},
 		{"operator", newToken(t, root, "operator"), true, true, false},
-		{"administrator", root, true, false, true}, // the definition is there already
+		{"administrator", root, true, false, true}, // the definition already exists
 	} {
-		c := as(tt.token)
+		c := clientFor(tt.token)
 		for what, got := range map[string]struct {
 			may bool
 			err error

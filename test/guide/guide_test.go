@@ -1,5 +1,5 @@
-// Package guide runs the commands that LINSTOR's User's Guide tells its readers to type, in
-// the guide's order: what users know must go on working.
+// Package guide runs the commands from the LINSTOR User's Guide in the guide's order, so that the procedures
+// that users know keep working.
 package guide
 
 import (
@@ -32,13 +32,13 @@ const disk = 4 << 40
 func TestGuide(t *testing.T) {
 	requests := map[string]bool{}
 	for _, file := range []string{"guide.txt", "beyond.txt"} {
-		play(t, file, requests)
+		runFile(t, file, requests)
 	}
 	compatibility(t, requests)
 }
 
-// play runs the scenes of a file, each on a cluster of its own.
-func play(t *testing.T, file string, requests map[string]bool) {
+// runFile runs each section of a file on its own cluster.
+func runFile(t *testing.T, file string, requests map[string]bool) {
 	text, err := os.ReadFile(filepath.Join("testdata", file))
 	if err != nil {
 		t.Fatal(err)
@@ -48,32 +48,32 @@ func play(t *testing.T, file string, requests map[string]bool) {
 		if i > 0 {
 			title, rest, _ := strings.Cut(part, "\n")
 			t.Run(title, func(t *testing.T) {
-				t.Chdir(t.TempDir()) // where reports are saved to
-				synctest.Test(t, func(t *testing.T) { scene(t, file, strings.Split(rest, "\n"), line+1, requests) })
+				t.Chdir(t.TempDir()) // reports are saved here
+				synctest.Test(t, func(t *testing.T) { runSection(t, file, strings.Split(rest, "\n"), line+1, requests) })
 			})
 		}
 		line += strings.Count(part, "\n") + 1
 	}
 }
 
-// reader is somebody who follows the guide.
+// reader simulates a user who follows the guide.
 type reader struct {
 	*cluster.Cluster
 	t     *testing.T
 	file  string
 	line  int
 	hosts []string
-	// command is the last one, and last is what it has printed.
+	// command is the most recent command, and last is its output.
 	command, last string
-	// requests are all that were made; mu guards them.
+	// requests records all requests that were sent; mu guards it.
 	mu       sync.Mutex
 	requests map[string]bool
 }
 
-// reading are commands that can be repeated until they show what is wanted.
-var reading = regexp.MustCompile(` (list|l|list-properties)\b`)
+// readOnly matches commands that can be repeated until they show the expected output.
+var readOnly = regexp.MustCompile(` (list|l|list-properties)\b`)
 
-func scene(t *testing.T, file string, lines []string, first int, requests map[string]bool) {
+func runSection(t *testing.T, file string, lines []string, first int, requests map[string]bool) {
 	c := cluster.New(t, nil)
 	c.Dir, c.Network = t.TempDir(), simhost.NewNetwork()
 	r := &reader{Cluster: c, t: t, file: file, hosts: strings.Fields(lines[0]), requests: requests}
@@ -92,7 +92,7 @@ func scene(t *testing.T, file string, lines []string, first int, requests map[st
 	}
 	c.StartController()
 	defer c.Close()
-	defer serve(c, r.hosts)()
+	defer startPromoters(c, r.hosts)()
 	for i, l := range lines[1:] {
 		r.line = first + i + 1
 		if l != "" && !strings.HasPrefix(l, "#") {
@@ -101,14 +101,15 @@ func scene(t *testing.T, file string, lines []string, first int, requests map[st
 	}
 }
 
-// serve gives the hosts systemd and resource agents, and runs their promoters until end is called.
-func serve(c *cluster.Cluster, hosts []string) (end func()) {
+// startPromoters installs systemd and resource agents on the simulated hosts and runs their promoters until
+// end is called.
+func startPromoters(c *cluster.Cluster, hosts []string) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	where := simhost.NewServiceTracker()
+	tracker := simhost.NewServiceTracker()
 	for _, name := range hosts {
 		m := c.Node(name).Machine
-		simhost.NewServices(m, where)
+		simhost.NewServices(m, tracker)
 		wg.Go(func() {
 			promoter.Run(ctx, promoter.Config{Host: m.Process(), Log: slog.New(slog.DiscardHandler), Node: func(context.Context) string { return name }, IsManaged: func(string) bool { return true }})
 		})
@@ -120,7 +121,7 @@ func (r *reader) step(kind, text string) {
 	switch kind {
 	case "$", "?", "+":
 		if where, words, ok := strings.Cut(text, ": "); ok && strings.HasPrefix(where, "on ") {
-			r.on(strings.TrimPrefix(where, "on "), words)
+			r.runOnHosts(strings.TrimPrefix(where, "on "), words)
 			return
 		}
 		if code := r.linstor(text); code != 0 {
@@ -129,14 +130,14 @@ func (r *reader) step(kind, text string) {
 	case "-":
 		command, reason, _ := strings.Cut(text, " ## ")
 		if reason == "" {
-			r.fail("%s: why does it not work?", command)
+			r.fail("%s: the reason why it does not work is missing", command)
 		}
 		if r.linstor(command) == 0 {
-			r.fail("%s works; it need not be listed as %q any more", command, reason)
+			r.fail("%s works now; remove its note %q", command, reason)
 		}
 	case ">":
 		want := regexp.MustCompile(text)
-		for wait := time.Second; !want.MatchString(r.last) && reading.MatchString(r.command) && wait < time.Minute; wait *= 4 {
+		for wait := time.Second; !want.MatchString(r.last) && readOnly.MatchString(r.command) && wait < time.Minute; wait *= 4 {
 			time.Sleep(wait) // simulated time
 			r.linstor(r.command)
 		}
@@ -150,7 +151,7 @@ func (r *reader) step(kind, text string) {
 		}
 		time.Sleep(d) // simulated time
 	default:
-		r.fail("a line begins with %q", kind)
+		r.fail("unknown line prefix %q", kind)
 	}
 }
 
@@ -159,11 +160,11 @@ func (r *reader) fail(format string, args ...any) {
 	r.t.Errorf("%s:%d: %s", r.file, r.line, fmt.Sprintf(format, args...))
 }
 
-// lvmFilter is what simulated LVM wants to see.
+// lvmFilter is the device filter that the simulated LVM requires.
 const lvmFilter = `devices { filter=["r|^/dev/drbd.*|"] }`
 
-// on runs a command of LVM on the hosts themselves.
-func (r *reader) on(where, words string) {
+// runOnHosts runs an LVM command directly on the named host, or on all hosts.
+func (r *reader) runOnHosts(where, words string) {
 	tool, args, _ := strings.Cut(words, " ")
 	for _, name := range r.hosts {
 		if where != "all" && where != name {
@@ -177,7 +178,7 @@ func (r *reader) on(where, words string) {
 
 var word = regexp.MustCompile(`'[^']*'|\S+`)
 
-// linstor runs the command line, and gives its exit code.
+// linstor runs the CLI and returns its exit code.
 func (r *reader) linstor(command string) int {
 	var out bytes.Buffer
 	words := word.FindAllString(command, -1)
@@ -190,17 +191,17 @@ func (r *reader) linstor(command string) int {
 		ReadPassword: func(string) (string, error) { return "correct horse", nil },
 		Edit:         func(b []byte) ([]byte, error) { return append(b, "# written by hand\n"...), nil },
 		LookupHost:   func(string) ([]string, error) { return []string{"10.0.0.1"}, nil },
-		Transport:    served{r},
+		Transport:    directTransport{r},
 	}}
 	code := app.Run(context.Background(), append([]string{"--no-color"}, words...))
 	r.command, r.last = command, out.String()
 	return code
 }
 
-// served passes requests to the controller without a network.
-type served struct{ *reader }
+// directTransport passes requests to the controller without a network.
+type directTransport struct{ *reader }
 
-func (s served) RoundTrip(req *http.Request) (*http.Response, error) {
+func (s directTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	in := req.Clone(req.Context())
 	in.RequestURI, in.RemoteAddr = req.URL.RequestURI(), "192.0.2.1:1234"
 	if in.Body == nil {

@@ -8,71 +8,73 @@ import (
 	"time"
 )
 
-// acknowledgements are the changes that were answered with success, in their order.
-type acknowledgements struct {
+// ackLog records the changes that were acknowledged, in order.
+type ackLog struct {
 	mu  sync.Mutex
-	all []acknowledgement
+	all []ack
 }
 
-type acknowledgement struct {
+type ack struct {
 	name string
 	at   time.Time
 }
 
-func (a *acknowledgements) note(name string) {
+func (a *ackLog) add(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.all = append(a.all, acknowledgement{name, time.Now()})
+	a.all = append(a.all, ack{name, time.Now()})
 }
 
-// first is when the first change after a moment was acknowledged.
-func (a *acknowledgements) first(after time.Time) (at time.Time, ok bool) {
+// firstAfter returns the time of the first acknowledgment after the given time.
+func (a *ackLog) firstAfter(after time.Time) (at time.Time, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	i := slices.IndexFunc(a.all, func(k acknowledgement) bool { return k.at.After(after) })
+	i := slices.IndexFunc(a.all, func(k ack) bool { return k.at.After(after) })
 	if i < 0 {
 		return time.Time{}, false
 	}
 	return a.all[i].at, true
 }
 
-// check fails the test for each change whose object is missing. No call may be under way.
-func (a *acknowledgements) check(t testing.TB, have map[string]bool) {
+// check fails the test for each acknowledged change whose object is missing. No request may be in flight.
+func (a *ackLog) check(t testing.TB, exists map[string]bool) {
 	t.Helper()
 	for _, change := range a.all {
-		if !have[change.name] {
-			t.Errorf("%s was acknowledged and is lost", change.name)
+		if !exists[change.name] {
+			t.Errorf("%s was acknowledged but is lost", change.name)
 		}
 	}
 }
 
-// next waits for the first change that is acknowledged after a moment, and tells when that was.
-func (c *cluster) next(changes *acknowledgements, after time.Time, when string) time.Time {
+// awaitAck waits for the first acknowledgment after the given time, and returns its time.
+func (c *cluster) awaitAck(changes *ackLog, after time.Time, phase string) time.Time {
 	c.t.Helper()
 	for ; ; time.Sleep(10 * time.Millisecond) {
-		if at, ok := changes.first(after); ok {
+		if at, ok := changes.firstAfter(after); ok {
 			return at
 		}
-		if time.Since(after) > takeover {
-			c.logs()
-			c.t.Fatalf("%s: no change was acknowledged within %s", when, takeover)
+		if time.Since(after) > failoverTimeout {
+			c.dumpLogs()
+			c.t.Fatalf("%s: no change was acknowledged within %s", phase, failoverTimeout)
 		}
 	}
 }
 
-// sinceDeath waits for the first change that a new leader acknowledges, and gives the time since the former leader's death.
-func (c *cluster) sinceDeath(changes *acknowledgements, died time.Time) time.Duration {
+// failoverTime waits for the first change that a new leader acknowledges, and returns the time since the
+// previous leader died.
+func (c *cluster) failoverTime(changes *ackLog, died time.Time) time.Duration {
 	c.t.Helper()
-	// The former leader's answers may still be on their way; no other controller leads that soon.
-	return c.next(changes, died.Add(time.Second), "after the leader's death").Sub(died).Round(time.Millisecond)
+	// Responses from the previous leader may still be in flight. Skip the first second, in which no other
+	// controller can be the leader yet.
+	return c.awaitAck(changes, died.Add(time.Second), "after the leader died").Sub(died).Round(time.Millisecond)
 }
 
-// repeat makes numbered calls until stop is closed. It pauses after a call that answers false:
-// the controller at that address may be dead.
-func repeat(stop <-chan struct{}, call func(i int) (atOnce bool)) {
+// repeat calls fn with increasing numbers until stop is closed. It pauses after fn returns false, because the
+// controller may be down.
+func repeat(stop <-chan struct{}, fn func(i int) (ok bool)) {
 	for i := 0; ; i++ {
 		var pause time.Duration
-		if !call(i) {
+		if !fn(i) {
 			pause = 100 * time.Millisecond
 		}
 		select {
@@ -83,8 +85,8 @@ func repeat(stop <-chan struct{}, call func(i int) (atOnce bool)) {
 	}
 }
 
-func spread(delays []time.Duration) string {
+func summarize(delays []time.Duration) string {
 	delays = slices.Sorted(slices.Values(delays))
-	inTime, _ := slices.BinarySearch(delays, promised)
-	return fmt.Sprintf("median %s, at most %s, %d of %d within %s", delays[len(delays)/2], delays[len(delays)-1], inTime, len(delays), promised)
+	inTime, _ := slices.BinarySearch(delays, failoverTarget)
+	return fmt.Sprintf("median %s, max %s, %d of %d within %s", delays[len(delays)/2], delays[len(delays)-1], inTime, len(delays), failoverTarget)
 }

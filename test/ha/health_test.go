@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// status returns the HTTP status of a request to one controller; 0 if it does not respond.
+// status returns the HTTP status of a request to one controller, or 0 if it does not respond.
 func (c *cluster) status(i int, path string) int {
-	resp, err := c.calls.Get(c.url(i) + path)
+	resp, err := c.client.Get(c.url(i) + path)
 	if err != nil {
 		return 0
 	}
@@ -18,21 +18,22 @@ func (c *cluster) status(i int, path string) int {
 	return resp.StatusCode
 }
 
-func (c *cluster) eventually(what string, cond func() bool) {
+func (c *cluster) eventually(description string, cond func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); !cond(); {
 		if now := <-time.After(100 * time.Millisecond); now.After(end) {
-			c.logs()
-			c.t.Fatalf("never happened: %s", what)
+			c.dumpLogs()
+			c.t.Fatalf("timed out waiting for: %s", description)
 		}
 	}
 }
 
-// TestIsolatedLeader checks that a leader that is cut off serves no stale state, and that the others report it.
+// TestIsolatedLeader checks that a leader isolated by a partition serves no stale state, and that the other
+// controllers report it.
 func TestIsolatedLeader(t *testing.T) {
 	c := newCluster(t, network)
-	apart(t, c)
-	c.members()
+	useNamespaces(t, c)
+	c.startMembers()
 	old := c.leader()
 	others := []int{(old + 1) % controllers, (old + 2) % controllers}
 	for _, i := range others {
@@ -41,7 +42,7 @@ func TestIsolatedLeader(t *testing.T) {
 	const fresh = "/v1/resource-definitions/fresh"
 	c.eventually("a new leader stores a change", func() bool {
 		body := strings.NewReader(`{"resource_definition":{"name":"fresh"}}`)
-		resp, err := c.calls.Post(c.url(others[0])+"/v1/resource-definitions", "application/json", body)
+		resp, err := c.client.Post(c.url(others[0])+"/v1/resource-definitions", "application/json", body)
 		if err == nil {
 			_ = resp.Body.Close()
 		}
@@ -61,8 +62,8 @@ func TestIsolatedLeader(t *testing.T) {
 
 	const removed = 2
 	// etcd refuses to remove a member for a few seconds after a partition.
-	c.eventually("the removal", func() bool {
-		return c.program(0, "member", "remove", fmt.Sprintf("host-%d", removed)).Run() == nil
+	c.eventually("the member is removed", func() bool {
+		return c.controllerCmd(0, "member", "remove", fmt.Sprintf("host-%d", removed)).Run() == nil
 	})
 	c.eventually("the removed controller is unhealthy", func() bool {
 		return c.status(removed, "/health") != http.StatusOK

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-storage/holdfast/client"
 )
 
-// network is that of the namespaces; the test itself has the last address.
+// network is the /24 prefix of the network namespaces. The test process has the last address.
 const network = "10.213.77"
 
-// ip configures the kernel's network.
+// ip runs the ip command.
 func ip(t testing.TB, args ...string) {
 	t.Helper()
 	if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
@@ -23,95 +23,95 @@ func ip(t testing.TB, args ...string) {
 	}
 }
 
-// apart runs each controller in a network namespace of its own, on one bridge.
-func apart(t testing.TB, c *cluster) {
+// useNamespaces gives each controller its own network namespace, connected to a common bridge.
+func useNamespaces(t testing.TB, c *cluster) {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip("only root can make network namespaces")
+		t.Skip("creating network namespaces requires root")
 	}
 	bridge := fmt.Sprintf("hf%d", os.Getpid())
 	if out, err := exec.Command("ip", "link", "add", bridge, "type", "bridge").CombinedOutput(); err != nil {
-		t.Skipf("there are no bridges here: %v %s", err, out)
+		t.Skipf("cannot create a bridge: %v %s", err, out)
 	}
 	t.Cleanup(func() { ip(t, "link", "del", bridge) })
 	ip(t, "addr", "add", network+".254/24", "dev", bridge)
 	ip(t, "link", "set", bridge, "up")
 	for i := range controllers {
-		space := fmt.Sprintf("%s-%d", bridge, i)
-		ip(t, "netns", "add", space)
-		t.Cleanup(func() { ip(t, "netns", "del", space) })
-		ip(t, "link", "add", space, "type", "veth", "peer", "name", "eth0", "netns", space)
+		ns := fmt.Sprintf("%s-%d", bridge, i)
+		ip(t, "netns", "add", ns)
+		t.Cleanup(func() { ip(t, "netns", "del", ns) })
+		ip(t, "link", "add", ns, "type", "veth", "peer", "name", "eth0", "netns", ns)
 		// The kernel destroys a namespace asynchronously, which would leave the name taken for the next test.
-		t.Cleanup(func() { ip(t, "link", "del", space) })
-		ip(t, "link", "set", space, "master", bridge, "up")
-		ip(t, "-n", space, "addr", "add", c.host(i)+"/24", "dev", "eth0")
-		ip(t, "-n", space, "link", "set", "eth0", "up")
-		ip(t, "-n", space, "link", "set", "lo", "up")
-		c.spaces[i] = space
+		t.Cleanup(func() { ip(t, "link", "del", ns) })
+		ip(t, "link", "set", ns, "master", bridge, "up")
+		ip(t, "-n", ns, "addr", "add", c.host(i)+"/24", "dev", "eth0")
+		ip(t, "-n", ns, "link", "set", "eth0", "up")
+		ip(t, "-n", ns, "link", "set", "lo", "up")
+		c.namespaces[i] = ns
 	}
 }
 
-// cut keeps two controllers from each other; clients reach both. heal takes that back.
+// cut blocks the traffic between two controllers; clients can still reach both. heal undoes it.
 func (c *cluster) cut(i, j int)  { c.route("add", i, j) }
 func (c *cluster) heal(i, j int) { c.route("del", i, j) }
 
-func (c *cluster) route(what string, i, j int) {
+func (c *cluster) route(op string, i, j int) {
 	c.t.Helper()
-	ip(c.t, "-n", c.spaces[i], "route", what, "blackhole", c.host(j)+"/32")
-	ip(c.t, "-n", c.spaces[j], "route", what, "blackhole", c.host(i)+"/32")
+	ip(c.t, "-n", c.namespaces[i], "route", op, "blackhole", c.host(j)+"/32")
+	ip(c.t, "-n", c.namespaces[j], "route", op, "blackhole", c.host(i)+"/32")
 }
 
-// TestPartitions: whichever controllers are cut off from each other, changes go on where more than
-// half of them are together, and nowhere else. What was acknowledged stays.
+// TestPartitions checks that changes are accepted if and only if a majority of the controllers are connected,
+// and that no acknowledged change is lost.
 func TestPartitions(t *testing.T) {
 	c := newCluster(t, network)
-	apart(t, c)
-	c.members()
-	w := c.writers()
+	useNamespaces(t, c)
+	c.startMembers()
+	w := c.startWriters()
 	for _, p := range []struct {
 		name string
-		// cuts are pairs; 0 stands for the leader, 1 and 2 for the others.
-		cuts   [][2]int
-		goesOn bool
+		// cuts lists pairs of controllers: 0 is the leader, 1 and 2 are the standbys.
+		cuts      [][2]int
+		available bool
 	}{
-		{"the leader is alone", [][2]int{{0, 1}, {0, 2}}, true},
-		{"another one is alone", [][2]int{{1, 0}, {1, 2}}, true},
-		{"the leader and another one do not reach each other", [][2]int{{0, 1}}, true},
-		{"the two others do not reach each other", [][2]int{{1, 2}}, true},
-		{"all are alone", [][2]int{{0, 1}, {0, 2}, {1, 2}}, false},
+		{"the leader is isolated", [][2]int{{0, 1}, {0, 2}}, true},
+		{"a standby is isolated", [][2]int{{1, 0}, {1, 2}}, true},
+		{"the leader cannot reach one standby", [][2]int{{0, 1}}, true},
+		{"the standbys cannot reach each other", [][2]int{{1, 2}}, true},
+		{"all controllers are isolated", [][2]int{{0, 1}, {0, 2}, {1, 2}}, false},
 	} {
 		first := c.leader()
 		at := func(n int) int { return (first + n) % controllers }
 		for _, pair := range p.cuts {
 			c.cut(at(pair[0]), at(pair[1]))
 		}
-		began := time.Now()
-		if p.goesOn {
-			w.await(p.name, began.Add(time.Second))
+		start := time.Now()
+		if p.available {
+			w.await(p.name, start.Add(time.Second))
 		} else {
 			time.Sleep(4 * time.Second)
-			// Answers to what was stored before may be on their way for a while.
-			if at, ok := w.acknowledged.first(began.Add(2 * time.Second)); ok {
-				t.Errorf("%s: a change was acknowledged %s after the cut", p.name, at.Sub(began))
+			// Responses to earlier commits may still be in flight for a while.
+			if at, ok := w.acknowledged.firstAfter(start.Add(2 * time.Second)); ok {
+				t.Errorf("%s: a change was acknowledged %s after the partition", p.name, at.Sub(start))
 			}
 		}
 		for _, pair := range p.cuts {
 			c.heal(at(pair[0]), at(pair[1]))
 		}
-		w.await(p.name+", and together again", time.Now())
+		w.await(p.name+", after healing", time.Now())
 	}
 	w.verify()
 }
 
-// writers are clients that make definitions at all controllers.
+// writers is a set of clients that create resource definitions through all controllers.
 type writers struct {
 	c            *cluster
 	stop         chan struct{}
 	clients      sync.WaitGroup
-	acknowledged acknowledgements
+	acknowledged ackLog
 }
 
-func (c *cluster) writers() *writers {
+func (c *cluster) startWriters() *writers {
 	w := &writers{c: c, stop: make(chan struct{})}
 	for n := range 2 * controllers {
 		w.clients.Go(func() {
@@ -122,8 +122,8 @@ func (c *cluster) writers() *writers {
 				case <-time.After(20 * time.Millisecond):
 				}
 				name := fmt.Sprintf("r-%d-%d", n, i)
-				if c.call(n%controllers, "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}) {
-					w.acknowledged.note(name)
+				if c.post(n%controllers, "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}) {
+					w.acknowledged.add(name)
 				}
 			}
 		})
@@ -131,13 +131,13 @@ func (c *cluster) writers() *writers {
 	return w
 }
 
-// await waits for a change that is acknowledged after a moment.
-func (w *writers) await(when string, after time.Time) {
+// await waits for a change to be acknowledged after the given time.
+func (w *writers) await(phase string, after time.Time) {
 	w.c.t.Helper()
-	w.c.t.Logf("%s: changes go on after %s", when, w.c.next(&w.acknowledged, after, when).Sub(after).Round(time.Millisecond))
+	w.c.t.Logf("%s: changes resumed after %s", phase, w.c.awaitAck(&w.acknowledged, after, phase).Sub(after).Round(time.Millisecond))
 }
 
-// verify ends the clients and looks for all that was acknowledged.
+// verify stops the clients and checks that every acknowledged change exists.
 func (w *writers) verify() {
 	w.c.t.Helper()
 	close(w.stop)
@@ -151,9 +151,9 @@ func (w *writers) verify() {
 	if err != nil {
 		w.c.t.Fatal(err)
 	}
-	have := map[string]bool{}
+	exists := map[string]bool{}
 	for _, d := range list {
-		have[d.Name] = true
+		exists[d.Name] = true
 	}
-	w.acknowledged.check(w.c.t, have)
+	w.acknowledged.check(w.c.t, exists)
 }

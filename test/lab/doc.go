@@ -1,6 +1,6 @@
-// Package lab runs the scenarios of package scenario on the machines of package
-// vm, as a Go test with the build tag lab: make lab.
+// Package lab runs the scenarios of package scenario on the virtual machines of package vm. It is a Go test
+// with the build tag "lab"; run it with `make lab`.
 //
-// Invariant: without the tag it holds nothing that runs, so go test ./... starts
-// no machine; with it, a host that cannot run the lab is a failure, never a skip.
+// Without the tag the package contains no tests, so `go test ./...` starts no VM. With the tag, a host that
+// cannot run the lab fails the test instead of skipping it.
 package lab

@@ -1,5 +1,5 @@
 # The VM lab: up to four virtual machines on this host (see package test/lab/vm).
-# Variables: HOLDFAST_LAB_CACHE, HOLDFAST_LAB_MODULES (folder of .ko files),
+# Variables: HOLDFAST_LAB_CACHE, HOLDFAST_LAB_MODULES (directory of .ko files),
 # HOLDFAST_LAB_ACCEL (kvm or tcg), HOLDFAST_LAB_MIRROR, HOLDFAST_LAB_UPSTREAM (a tar file with
 # linstor-gateway and drbd-reactor as installed), RUN (a regular expression of
 # scenario names).

@@ -1,6 +1,6 @@
-// Package newprovider adds a storage provider in the way that ARCHITECTURE.md describes: a
-// folder, a line in the list of providers and a row in the catalogue of kinds. The compiler
-// sees the three; the sources stay as they are.
+// Package newprovider checks that a storage provider can be added as CONTRIBUTING.md describes: one
+// directory, one line in the list of providers, and one row in the capability table. It uses a compiler
+// overlay, so the source files are not modified.
 package newprovider
 
 import (
@@ -22,13 +22,13 @@ func TestNewProvider(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seen := map[string]string{
+	replacements := map[string]string{
 		filepath.Join(root, "internal/satellite/provider/paper/paper.go"): filepath.Join(root, "test/newprovider/testdata/paper.go"),
 		filepath.Join(root, "test/newprovider/newprovider_test.go"):       filepath.Join(root, "test/newprovider/testdata/paper_test.go"),
-		filepath.Join(root, "internal/shared/capability/table.go"):        before(t, root, "internal/shared/capability/table.go", "{Kind: v1.ProviderKindFileThin,", row),
-		filepath.Join(root, "internal/satellite/provider/all/all.go"):     before(t, root, "internal/satellite/provider/all/all.go", "diskless.New()", line),
+		filepath.Join(root, "internal/shared/capability/table.go"):        insertBefore(t, root, "internal/shared/capability/table.go", "{Kind: v1.ProviderKindFileThin,", row),
+		filepath.Join(root, "internal/satellite/provider/all/all.go"):     insertBefore(t, root, "internal/satellite/provider/all/all.go", "diskless.New()", line),
 	}
-	overlay, err := json.Marshal(map[string]any{"Replace": seen})
+	overlay, err := json.Marshal(map[string]any{"Replace": replacements})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,9 +43,9 @@ func TestNewProvider(t *testing.T) {
 	}
 }
 
-// before is a copy of a source file with a text in front of another one; an import that the
-// text needs is added.
-func before(t *testing.T, root, name, at, text string) string {
+// insertBefore writes a copy of a source file with text inserted before at, adds the import that text needs,
+// and returns the copy's path.
+func insertBefore(t *testing.T, root, name, at, text string) string {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(root, name))
 	if err != nil {

@@ -22,9 +22,9 @@ import (
 
 const benchBytes = 512 << 20
 
-// BenchmarkUpload sends the same volume by turns with Holdfast and with "cat | zstd | upload", where cat
-// stands for thin_send or zfs send. "x-pipeline" is the ratio of throughputs, "MiB-heap" the most that
-// a stream has added to the heap, garbage included.
+// BenchmarkUpload uploads the same volume alternately with Holdfast and with "cat | zstd | upload", where cat
+// stands in for thin_send or zfs send. The metric "x-pipeline" is the ratio of the throughputs, and
+// "MiB-heap" is the peak heap growth of a stream, including garbage.
 func BenchmarkUpload(b *testing.B) {
 	s := start(b)
 	s.remote.Endpoint = "http://" + s.addr
@@ -39,21 +39,21 @@ func BenchmarkUpload(b *testing.B) {
 		"stream": {Native: &shipping.Native{Open: cat, Bytes: benchBytes}},
 	} {
 		b.Run(name, func(b *testing.B) {
-			var ours, theirs time.Duration
+			var holdfastTime, pipelineTime time.Duration
 			var heap uint64
 			for b.Loop() {
-				begun := time.Now()
+				startTime := time.Now()
 				pipeline(b, store, volume.Name())
-				theirs += time.Since(begun)
+				pipelineTime += time.Since(startTime)
 				heap = max(heap, heapGrowth(func() {
-					begun := time.Now()
+					startTime := time.Now()
 					_, err = (&shipping.Sender{Store: store}).Send(b.Context(), "holdfast", src, shipping.Progress{})
-					ours += time.Since(begun)
+					holdfastTime += time.Since(startTime)
 				}))
 				noError(b, err)
 			}
-			b.ReportMetric(theirs.Seconds()/ours.Seconds(), "x-pipeline")
-			b.ReportMetric(float64(b.N)*(benchBytes>>20)/ours.Seconds(), "MiB/s")
+			b.ReportMetric(pipelineTime.Seconds()/holdfastTime.Seconds(), "x-pipeline")
+			b.ReportMetric(float64(b.N)*(benchBytes>>20)/holdfastTime.Seconds(), "MiB/s")
 			b.ReportMetric(float64(heap>>20), "MiB-heap")
 		})
 	}
@@ -66,23 +66,23 @@ func noError(b *testing.B, err error) {
 	}
 }
 
-// benchVolume is half program code and half data that cannot be compressed.
+// benchVolume creates a volume that is half executable code and half incompressible data.
 func benchVolume(b *testing.B) *os.File {
-	program, err := os.ReadFile("/proc/self/exe")
+	binary, err := os.ReadFile("/proc/self/exe")
 	noError(b, err)
 	f, err := os.Create(filepath.Join(b.TempDir(), "volume"))
 	noError(b, err)
 	b.Cleanup(func() { _ = f.Close() })
-	piece := append(random(16<<20), program[:16<<20]...)
-	for range benchBytes / len(piece) {
-		_, err = f.Write(piece)
+	block := append(random(16<<20), binary[:16<<20]...)
+	for range benchBytes / len(block) {
+		_, err = f.Write(block)
 		noError(b, err)
 	}
 	noError(b, f.Sync())
 	return f
 }
 
-// pipeline uploads part after part, as LINSTOR does.
+// pipeline uploads the parts sequentially, as LINSTOR does.
 func pipeline(b *testing.B, store shipping.Store, path string) {
 	cmd := exec.CommandContext(b.Context(), "sh", "-c", `cat "$0" | zstd`, path)
 	out, err := cmd.StdoutPipe()
@@ -102,17 +102,17 @@ func pipeline(b *testing.B, store shipping.Store, path string) {
 	noError(b, errors.Join(cmd.Wait(), store.CompleteUpload(b.Context(), "pipeline", id, tags)))
 }
 
-// heapGrowth is the most bytes that were added to the heap while a function ran.
+// heapGrowth returns the peak growth of the heap, in bytes, while f runs.
 func heapGrowth(f func()) uint64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	heap := func() uint64 { metrics.Read(sample); return sample[0].Value.Uint64() }
 	runtime.GC()
 	before, done := heap(), make(chan struct{})
 	go func() { defer close(done); f() }()
-	for most, tick := before, time.Tick(10*time.Millisecond); ; most = max(most, heap()) {
+	for peak, tick := before, time.Tick(10*time.Millisecond); ; peak = max(peak, heap()) {
 		select {
 		case <-done:
-			return most - before
+			return peak - before
 		case <-tick:
 		}
 	}

@@ -1,5 +1,4 @@
-// Package s3 has the tests of backups against a real S3 server: VersityGW, which keeps its
-// objects as files and checks signatures, checksums and the rules of multipart uploads. It is
-// a Go program of the module in server/, so it needs nothing but Go to be installed. A proxy
-// between makes the faults of networks.
+// Package s3 tests backups against a real S3 server, VersityGW, which stores objects as files and verifies
+// signatures, checksums and the rules for multipart uploads. The server is built from the Go module in
+// server/, so only Go needs to be installed. A proxy in front of the server injects network faults.
 package s3

@@ -35,13 +35,13 @@ import (
 	"github.com/holdfast-storage/holdfast/test/tools"
 )
 
-// host is this machine with a satellite and a controller in the test's process.
+// host runs a satellite and a controller in the test process, using real devices.
 type host struct {
 	t   *testing.T
 	api http.Handler
 }
 
-func command(t *testing.T, argv ...string) string {
+func runCommand(t *testing.T, argv ...string) string {
 	t.Helper()
 	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
 	if err != nil {
@@ -50,41 +50,41 @@ func command(t *testing.T, argv ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// pool is a directory on a file system whose files can share blocks.
-func pool(t *testing.T) string {
+// reflinkPool returns a directory on a file system that supports reflinks.
+func reflinkPool(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	img, mnt := filepath.Join(dir, "fs"), filepath.Join(dir, "mnt")
-	command(t, "truncate", "--size=1G", img)
-	command(t, "mkfs.xfs", "-q", "-m", "reflink=1", img)
+	runCommand(t, "truncate", "--size=1G", img)
+	runCommand(t, "mkfs.xfs", "-q", "-m", "reflink=1", img)
 	if err := os.Mkdir(mnt, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	dev, err := exec.Command("losetup", "--find", "--show", img).CombinedOutput()
 	if err != nil {
-		t.Skipf("no loop devices here: %s", dev)
+		t.Skipf("loop devices are not available: %s", dev)
 	}
 	loop := strings.TrimSpace(string(dev))
-	t.Cleanup(func() { command(t, "losetup", "--detach", loop) })
+	t.Cleanup(func() { runCommand(t, "losetup", "--detach", loop) })
 	if out, err := exec.Command("mount", "-t", "xfs", loop, mnt).CombinedOutput(); err != nil {
-		t.Skipf("cannot mount xfs here: %s", out)
+		t.Skipf("cannot mount XFS: %s", out)
 	}
 	t.Cleanup(func() {
-		for line := range strings.SplitSeq(command(t, "losetup", "--noheadings", "--output", "NAME,BACK-FILE"), "\n") {
+		for line := range strings.SplitSeq(runCommand(t, "losetup", "--noheadings", "--output", "NAME,BACK-FILE"), "\n") {
 			if f := strings.Fields(line); len(f) > 1 && strings.HasPrefix(f[1], mnt+"/") {
-				command(t, "losetup", "--detach", f[0])
+				runCommand(t, "losetup", "--detach", f[0])
 			}
 		}
-		command(t, "umount", mnt)
+		runCommand(t, "umount", mnt)
 	})
 	return mnt
 }
 
 func newHost(t *testing.T, open func(link.Remote) (shipping.Store, error)) *host {
 	t.Helper()
-	log, machine := slog.New(slog.DiscardHandler), oshost.New()
-	ag := agent.New(agent.Config{Host: machine, Disks: machine, Remote: open, StateDir: t.TempDir(), Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 2, Node: "n1", Version: "test"})
-	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: machine, Node: "n1"}, ag, nil)
+	log, osHost := slog.New(slog.DiscardHandler), oshost.New()
+	ag := agent.New(agent.Config{Host: osHost, Disks: osHost, Remote: open, StateDir: t.TempDir(), Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 2, Node: "n1", Version: "test"})
+	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: osHost, Node: "n1"}, ag, nil)
 	disk := mem.NewDisk()
 	ctx, cancel := context.WithCancel(context.Background())
 	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{Open: func(context.Context) (store.Store, error) { return disk.Open(), nil }, Wait: 30 * time.Second, Log: log,
@@ -99,7 +99,7 @@ func newHost(t *testing.T, open func(link.Remote) (shipping.Store, error)) *host
 	return &host{t: t, api: ctl.API()}
 }
 
-func (h *host) call(method, path string, body, out any) {
+func (h *host) request(method, path string, body, out any) {
 	h.t.Helper()
 	data, err := json.Marshal(body)
 	if err != nil {
@@ -109,29 +109,29 @@ func (h *host) call(method, path string, body, out any) {
 	w := httptest.NewRecorder()
 	h.api.ServeHTTP(w, r)
 	if w.Code >= http.StatusBadRequest || out != nil && json.Unmarshal(w.Body.Bytes(), out) != nil {
-		h.t.Fatalf("%s %s answered %d: %s", method, path, w.Code, w.Body)
+		h.t.Fatalf("%s %s returned %d: %s", method, path, w.Code, w.Body)
 	}
 }
 
-// await looks until something is so.
-func (h *host) await(what string, so func() bool) {
+// await polls until cond returns true.
+func (h *host) await(description string, cond func() bool) {
 	h.t.Helper()
 	for range 600 {
-		if so() {
+		if cond() {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	h.t.Fatalf("%s: not within a minute", what)
+	h.t.Fatalf("%s: timed out after a minute", description)
 }
 
 func (h *host) backUp(resource string) (out v1.Backup) {
 	h.t.Helper()
 	var rcs []v1.ApiCallRc
-	h.call("POST", "/v1/remotes/off/backups", v1.BackupCreate{RscName: resource}, &rcs)
+	h.request("POST", "/v1/remotes/off/backups", v1.BackupCreate{RscName: resource}, &rcs)
 	h.await("backup of "+resource, func() bool {
 		var list v1.BackupList
-		h.call("GET", "/v1/remotes/off/backups", nil, &list)
+		h.request("GET", "/v1/remotes/off/backups", nil, &list)
 		for _, b := range list.Linstor {
 			if b.OriginSnap == rcs[0].ObjRefs["Snapshot"] && !b.Shipping {
 				out = b
@@ -140,7 +140,7 @@ func (h *host) backUp(resource string) (out v1.Backup) {
 		return out.ID != ""
 	})
 	if !out.Success {
-		h.t.Fatalf("the backup has failed: %+v", out)
+		h.t.Fatalf("backup failed: %+v", out)
 	}
 	return out
 }
@@ -149,7 +149,7 @@ func (h *host) device(resource string) (path string) {
 	h.t.Helper()
 	h.await("resource "+resource, func() bool {
 		var all []v1.ResourceWithVolumes
-		h.call("GET", "/v1/view/resources?resources="+resource, nil, &all)
+		h.request("GET", "/v1/view/resources?resources="+resource, nil, &all)
 		if len(all) == 1 && len(all[0].Volumes) == 1 {
 			path = all[0].Volumes[0].DevicePath
 		}
@@ -158,30 +158,30 @@ func (h *host) device(resource string) (path string) {
 	return path
 }
 
-// TestRealVolume backs a volume on a loop device up to a real S3 server, in full and again after
-// a change, while connections break; both are restored and compared, byte by byte.
+// TestRealVolume backs up a volume on a loop device to a real S3 server while connections keep breaking,
+// first in full and then incrementally. It restores both backups and compares them byte for byte.
 func TestRealVolume(t *testing.T) {
 	tools.Need(t, "losetup", "mkfs.xfs", "mkfs.ext4", "mount")
-	dir := pool(t)
+	dir := reflinkPool(t)
 	s := start(t)
 	h := newHost(t, func(r link.Remote) (shipping.Store, error) { return s3.New(r) })
 	var n atomic.Int64
 	s.setFault(func(w http.ResponseWriter, r *http.Request) bool {
-		if part(r) && n.Add(1)%2 == 1 {
+		if isPartUpload(r) && n.Add(1)%2 == 1 {
 			cutAfter(w, r, 1000)
 			return true
 		}
 		return false
 	})
 	port := v1.FlexInt(3366)
-	h.call("POST", "/v1/nodes", v1.Node{Name: "n1", Type: "satellite", NetInterfaces: []v1.NetInterface{{Name: "default", Address: "127.0.0.1", SatellitePort: &port, SatelliteEncryptionType: "plain"}}}, nil)
-	h.call("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{StoragePoolName: "pool", ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: dir}}, nil)
-	h.call("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"}, nil)
-	h.call("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "off", Endpoint: s.remote.Endpoint, Bucket: s.remote.Bucket, Region: s.remote.Region,
+	h.request("POST", "/v1/nodes", v1.Node{Name: "n1", Type: "satellite", NetInterfaces: []v1.NetInterface{{Name: "default", Address: "127.0.0.1", SatellitePort: &port, SatelliteEncryptionType: "plain"}}}, nil)
+	h.request("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{StoragePoolName: "pool", ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: dir}}, nil)
+	h.request("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"}, nil)
+	h.request("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "off", Endpoint: s.remote.Endpoint, Bucket: s.remote.Bucket, Region: s.remote.Region,
 		AccessKey: s.remote.AccessKey, SecretKey: s.remote.SecretKey, UsePathStyle: true}, nil)
-	h.call("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}}, nil)
-	h.call("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 64 << 10}}, nil)
-	h.call("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{{LayerList: []v1.LayerType{v1.LayerTypeStorage},
+	h.request("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}}, nil)
+	h.request("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 64 << 10}}, nil)
+	h.request("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{{LayerList: []v1.LayerType{v1.LayerTypeStorage},
 		Resource: &v1.Resource{NodeName: "n1", Props: map[string]string{"StorPoolName": "pool"}}}}, nil)
 
 	want := map[string][]byte{}
@@ -192,37 +192,37 @@ func TestRealVolume(t *testing.T) {
 		b := h.backUp("data")
 		want[b.ID] = bytes.Clone(content)
 		if (name == "second") != (b.BasedOnID != "") {
-			t.Errorf("the %s backup rests on %q", name, b.BasedOnID)
+			t.Errorf("the %s backup has base %q", name, b.BasedOnID)
 		}
 		copy(content[40<<20:], name)
 		clear(content[6<<20 : 7<<20])
 	}
 	for id, data := range want {
 		name := "r" + id[len(id)-6:]
-		h.call("POST", "/v1/remotes/off/backups/restore", v1.BackupRestore{LastBackup: id, TargetRscName: name, NodeName: "n1"}, nil)
+		h.request("POST", "/v1/remotes/off/backups/restore", v1.BackupRestore{LastBackup: id, TargetRscName: name, NodeName: "n1"}, nil)
 		got, err := os.ReadFile(h.device(name))
 		if err != nil || !bytes.HasPrefix(got, data) {
-			t.Errorf("what was restored of %s is not what was backed up: %v", id, err)
+			t.Errorf("the data restored from %s differs from the original: %v", id, err)
 		}
 	}
-	h.drill()
+	h.testRestore()
 }
 
-// drill restores a file system on trial, and expects that it was checked.
-func (h *host) drill() {
+// testRestore runs a restore test on a backup of a file system, and expects the file system to be checked.
+func (h *host) testRestore() {
 	h.t.Helper()
-	command(h.t, "mkfs.ext4", "-q", "-F", h.device("data"))
+	runCommand(h.t, "mkfs.ext4", "-q", "-F", h.device("data"))
 	id := h.backUp("data").ID
-	h.call("POST", "/v1/remotes/off/backups/verify", v1.BackupVerify{LastBackup: id, Restore: true}, nil)
+	h.request("POST", "/v1/remotes/off/backups/verify", v1.BackupVerify{LastBackup: id, Restore: true}, nil)
 	var p *v1.BackupVerification
-	h.await("drill", func() bool {
+	h.await("restore test", func() bool {
 		var list v1.BackupList
-		h.call("GET", "/v1/remotes/off/backups", nil, &list)
+		h.request("GET", "/v1/remotes/off/backups", nil, &list)
 		p = list.Linstor[id].Verification
 		return p != nil
 	})
 	if p.Problem != "" || p.FileSystem != "ext4" {
-		h.t.Errorf("drill: %+v", p)
+		h.t.Errorf("restore test result: %+v", p)
 	}
 }
 

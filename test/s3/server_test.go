@@ -21,19 +21,18 @@ import (
 // server is a running S3 server with a bucket named "backups", behind a proxy.
 type server struct {
 	remote link.Remote
-	// dir has the bucket's objects as files.
+	// dir contains the bucket's objects as files.
 	dir string
-	// addr is where the server itself listens.
+	// addr is the server's own address, which bypasses the proxy.
 	addr string
 
 	mu sync.Mutex
-	// fault is asked for every request; nil lets it pass. Requests that it answers itself do
-	// not reach the server.
-	fault func(w http.ResponseWriter, r *http.Request) (answered bool)
+	// fault, if not nil, is called for every request. A request that it handles does not reach the server.
+	fault func(w http.ResponseWriter, r *http.Request) (handled bool)
 }
 
-// gateway builds the server's program once; go's cache keeps it.
-var gateway = sync.OnceValues(func() (string, error) {
+// serverBinary builds the server binary once. The Go build cache makes later runs fast.
+var serverBinary = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "s3-server")
 	if err != nil {
 		return "", err
@@ -43,17 +42,17 @@ var gateway = sync.OnceValues(func() (string, error) {
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if program, err := gateway(); err == nil {
-		_ = os.RemoveAll(filepath.Dir(program))
+	if binary, err := serverBinary(); err == nil {
+		_ = os.RemoveAll(filepath.Dir(binary))
 	}
 	os.Exit(code)
 }
 
 func start(t testing.TB) *server {
 	t.Helper()
-	program, err := gateway()
+	binary, err := serverBinary()
 	if err != nil {
-		t.Fatalf("build the S3 server: %v", err)
+		t.Fatalf("cannot build the S3 server: %v", err)
 	}
 	s := &server{dir: t.TempDir()}
 	if err := os.Mkdir(filepath.Join(s.dir, "backups"), 0o700); err != nil {
@@ -66,7 +65,7 @@ func start(t testing.TB) *server {
 	addr := l.Addr().String()
 	_ = l.Close()
 	s.addr = addr
-	cmd := exec.Command(program, "--port", addr, "posix", s.dir)
+	cmd := exec.Command(binary, "--port", addr, "posix", s.dir)
 	cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY=access", "ROOT_SECRET_KEY=secret-key")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -78,7 +77,7 @@ func start(t testing.TB) *server {
 			_ = c.Close()
 			break
 		}
-		time.Sleep(50 * time.Millisecond) // until it listens
+		time.Sleep(50 * time.Millisecond) // wait until it listens
 	}
 	s.remote = link.Remote{Bucket: "backups", Region: "us-east-1", AccessKey: "access", SecretKey: "secret-key", PathStyle: true}
 	proxy := httptest.NewServer(s.proxy(addr))
@@ -90,7 +89,7 @@ func start(t testing.TB) *server {
 func (s *server) proxy(addr string) http.Handler {
 	p := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(&url.URL{Scheme: "http", Host: addr})
-		r.Out.Host = r.In.Host // it is signed
+		r.Out.Host = r.In.Host // the Host header is signed
 	}, ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { hangUp(w) }}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
@@ -108,29 +107,31 @@ func (s *server) setFault(f func(w http.ResponseWriter, r *http.Request) bool) {
 	s.fault = f
 }
 
-// hangUp ends a connection without an answer.
+// hangUp closes a connection without a response.
 func hangUp(w http.ResponseWriter) {
 	if c, _, err := http.NewResponseController(w).Hijack(); err == nil {
 		_ = c.Close()
 	}
 }
 
-// part tells whether a request writes a part.
-func part(r *http.Request) bool { return r.Method == http.MethodPut && r.URL.Query().Has("partNumber") }
+// isPartUpload reports whether a request uploads a part.
+func isPartUpload(r *http.Request) bool {
+	return r.Method == http.MethodPut && r.URL.Query().Has("partNumber")
+}
 
-// cutAfter reads some of a request and hangs up.
+// cutAfter reads the given number of bytes of a request and closes the connection.
 func cutAfter(w http.ResponseWriter, r *http.Request, bytes int64) {
 	_, _ = io.CopyN(io.Discard, r.Body, bytes)
 	hangUp(w)
 }
 
-// flipped changes a bit of what passes.
-type flipped struct {
+// bitFlipper flips one bit of the data that is read through it.
+type bitFlipper struct {
 	io.ReadCloser
 	done bool
 }
 
-func (f *flipped) Read(b []byte) (int, error) {
+func (f *bitFlipper) Read(b []byte) (int, error) {
 	n, err := f.ReadCloser.Read(b)
 	if n > 0 && !f.done {
 		b[n/2] ^= 1

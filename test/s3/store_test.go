@@ -25,9 +25,9 @@ import (
 
 type image []byte
 
-func (v image) WriteAt(b []byte, at int64) (int, error) { return copy(v[at:], b), nil }
+func (v image) WriteAt(b []byte, offset int64) (int, error) { return copy(v[offset:], b), nil }
 
-func (v image) ZeroRange(at, n int64) error { clear(v[at : at+n]); return nil }
+func (v image) ZeroRange(offset, n int64) error { clear(v[offset : offset+n]); return nil }
 
 func random(n int) image {
 	v := make(image, n)
@@ -35,7 +35,8 @@ func random(n int) image {
 	return v
 }
 
-// TestFaults: each of these is survived, and what comes back is what was sent.
+// TestFaults checks that a transfer survives each kind of fault, and that the received data equals the sent
+// data.
 func TestFaults(t *testing.T) {
 	s := start(t)
 	b, err := s3.New(s.remote)
@@ -45,21 +46,24 @@ func TestFaults(t *testing.T) {
 	if err := shipping.Check(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
-	v, patience := random(30<<20), shipping.RetryPolicy{MaxAttempts: 6, InitialDelay: 10 * time.Millisecond, MaxDelay: 50 * time.Millisecond}
+	v, retry := random(30<<20), shipping.RetryPolicy{MaxAttempts: 6, InitialDelay: 10 * time.Millisecond, MaxDelay: 50 * time.Millisecond}
 	for name, f := range map[string]func(w http.ResponseWriter, r *http.Request) bool{
-		"refused":                     func(w http.ResponseWriter, _ *http.Request) bool { hangUp(w); return true },
-		"cut in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, 1<<20); return true },
+		"refused":                            func(w http.ResponseWriter, _ *http.Request) bool { hangUp(w); return true },
+		"disconnect in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, 1<<20); return true },
 		"busy": func(w http.ResponseWriter, _ *http.Request) bool {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return true
 		},
-		"changed on the way": func(_ http.ResponseWriter, r *http.Request) bool { r.Body = &flipped{ReadCloser: r.Body}; return false },
-		"slow, in small pieces": func(_ http.ResponseWriter, r *http.Request) bool {
+		"corrupted in transit": func(_ http.ResponseWriter, r *http.Request) bool {
+			r.Body = &bitFlipper{ReadCloser: r.Body}
+			return false
+		},
+		"slow, in small reads": func(_ http.ResponseWriter, r *http.Request) bool {
 			r.Body = io.NopCloser(io.MultiReader(iotest.OneByteReader(io.LimitReader(r.Body, 64<<10)), r.Body))
 			return false
 		},
-		"the answer is lost": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, r.ContentLength); return true },
-		"an answer that is a web page": func(w http.ResponseWriter, _ *http.Request) bool {
+		"response lost": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, r.ContentLength); return true },
+		"HTML error response": func(w http.ResponseWriter, _ *http.Request) bool {
 			http.Error(w, "<html>busy</html>", http.StatusBadGateway)
 			return true
 		},
@@ -67,21 +71,24 @@ func TestFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var count atomic.Int64
 			s.setFault(func(w http.ResponseWriter, r *http.Request) bool {
-				// Every third request, so that several in a row come through.
-				return (part(r) || r.Method == http.MethodGet && !r.URL.Query().Has("uploads")) && count.Add(1)%3 == 1 && f(w, r)
+				// Fail every third request, so that consecutive requests also succeed.
+				if isDownload := r.Method == http.MethodGet && !r.URL.Query().Has("uploads"); !isPartUpload(r) && !isDownload {
+					return false
+				}
+				return count.Add(1)%3 == 1 && f(w, r)
 			})
 			defer s.setFault(nil)
-			tx := shipping.Sender{Store: b, Retry: patience}
+			tx := shipping.Sender{Store: b, Retry: retry}
 			sent, err := tx.Send(t.Context(), "volume", shipping.Source{Data: bytes.NewReader(v), Extents: []shipping.Extent{{Length: int64(len(v))}}}, shipping.Progress{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Retry: patience}
+			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Retry: retry}
 			if err := rx.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil || !bytes.Equal(got, v) {
 				t.Errorf("received: %v", err)
 			}
-			if left, err := b.ListUploads(t.Context(), ""); err != nil || len(left) != 0 {
-				t.Errorf("unfinished uploads: %v, %v", left, err)
+			if remaining, err := b.ListUploads(t.Context(), ""); err != nil || len(remaining) != 0 {
+				t.Errorf("unfinished uploads: %v, %v", remaining, err)
 			}
 		})
 	}
@@ -90,11 +97,11 @@ func TestFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	err = shipping.AbortUploads(t.Context(), b, patience, "volume")
-	if left, lerr := b.ListUploads(t.Context(), ""); err != nil || lerr != nil || len(left) != 0 {
-		t.Errorf("after giving up: %v, %v, %v", left, err, lerr)
+	err = shipping.AbortUploads(t.Context(), b, retry, "volume")
+	if remaining, lerr := b.ListUploads(t.Context(), ""); err != nil || lerr != nil || len(remaining) != 0 {
+		t.Errorf("uploads after the abort: %v, %v, %v", remaining, err, lerr)
 	}
-	// A bit that has turned in the bucket is noticed, also without the parts' checksums.
+	// A flipped bit in the bucket is detected even without the checksums of the parts.
 	path := filepath.Join(s.dir, "backups", "volume")
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -104,14 +111,15 @@ func TestFaults(t *testing.T) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	rx := shipping.Receiver{Store: b, Retry: patience}
+	rx := shipping.Receiver{Store: b, Retry: retry}
 	if err := rx.Receive(t.Context(), "volume", nil, nil, 0, false); !errors.Is(err, shipping.ErrDamaged) {
 		t.Errorf("a damaged object: %v", err)
 	}
 }
 
-// TestWhatIsMissing: a remote that cannot be used says why, and what to do, without its keys.
-func TestWhatIsMissing(t *testing.T) {
+// TestUnusableRemote checks that the error for an unusable remote has a cause and a correction, and does not
+// reveal its keys.
+func TestUnusableRemote(t *testing.T) {
 	s := start(t)
 	for want, change := range map[string]func(*link.Remote){
 		"no bucket of that name":       func(r *link.Remote) { r.Bucket = "nope" },
@@ -124,7 +132,7 @@ func TestWhatIsMissing(t *testing.T) {
 	} {
 		r := s.remote
 		change(&r)
-		wantFault(t, check(t, r), want)
+		wantAPIError(t, checkRemote(t, r), want)
 	}
 	for _, c := range []struct {
 		method     string
@@ -145,27 +153,27 @@ func TestWhatIsMissing(t *testing.T) {
 			fmt.Fprint(w, c.body)
 			return true
 		})
-		wantFault(t, check(t, s.remote), c.want)
+		wantAPIError(t, checkRemote(t, s.remote), c.want)
 	}
 }
 
-// TestOwnAuthority: an endpoint with a private certificate works with its authority, and not without.
-func TestOwnAuthority(t *testing.T) {
+// TestPrivateCA checks that an endpoint with a private certificate works only if its CA is configured.
+func TestPrivateCA(t *testing.T) {
 	s := start(t)
-	front := httptest.NewTLSServer(s.proxy(s.addr))
-	defer front.Close()
+	tlsServer := httptest.NewTLSServer(s.proxy(s.addr))
+	defer tlsServer.Close()
 	r := s.remote
-	r.Endpoint = front.URL
-	wantFault(t, check(t, r), "not trusted")
+	r.Endpoint = tlsServer.URL
+	wantAPIError(t, checkRemote(t, r), "not trusted")
 	r.CA = "no certificate"
-	wantFault(t, check(t, r), "field 'ca_certificate' must")
-	r.CA = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}))
-	if err := check(t, r); err != nil {
+	wantAPIError(t, checkRemote(t, r), "field 'ca_certificate' must")
+	r.CA = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tlsServer.Certificate().Raw}))
+	if err := checkRemote(t, r); err != nil {
 		t.Error(err)
 	}
 }
 
-func check(t *testing.T, r link.Remote) error {
+func checkRemote(t *testing.T, r link.Remote) error {
 	b, err := s3.New(r)
 	if err != nil {
 		return err
@@ -173,10 +181,11 @@ func check(t *testing.T, r link.Remote) error {
 	return shipping.Check(t.Context(), b)
 }
 
-func wantFault(t *testing.T, err error, want string) {
+func wantAPIError(t *testing.T, err error, want string) {
 	t.Helper()
-	f, named := apierror.As(err)
-	if !named || f.Correction == "" || !strings.Contains(f.Cause+f.Correction, want) || strings.Contains(f.Error(), "secret-key") {
+	f, ok := apierror.As(err)
+	explained := ok && f.Correction != "" && strings.Contains(f.Cause+f.Correction, want)
+	if !explained || strings.Contains(f.Error(), "secret-key") {
 		t.Errorf("want %q, got %v", want, err)
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// program makes a program a command of the scripts.
-func program(name string) func(*testscript.TestScript, bool, []string) {
+// binaryCmd returns a script command that runs the named binary.
+func binaryCmd(name string) func(*testscript.TestScript, bool, []string) {
 	return func(ts *testscript.TestScript, neg bool, args []string) {
 		if code := run(ts, name, args...); (code != 0) != neg {
 			ts.Fatalf("%s %s: exit code %d", name, strings.Join(args, " "), code)
@@ -26,14 +26,14 @@ func program(name string) func(*testscript.TestScript, bool, []string) {
 	}
 }
 
-// run runs a program, makes its output stable and gives its exit code.
+// run runs a binary, normalizes its output and returns its exit code.
 func run(ts *testscript.TestScript, name string, args ...string) int {
 	err := ts.Exec(name, args...)
 	out, errs := ts.ReadFile("stdout"), ts.ReadFile("stderr")
 	w := worldOf(ts)
-	if w.stable(out) != out || w.stable(errs) != errs {
-		_, oerr := io.WriteString(ts.Stdout(), w.stable(out))
-		_, eerr := io.WriteString(ts.Stderr(), w.stable(errs))
+	if w.normalize(out) != out || w.normalize(errs) != errs {
+		_, oerr := io.WriteString(ts.Stdout(), w.normalize(out))
+		_, eerr := io.WriteString(ts.Stderr(), w.normalize(errs))
 		ts.Check(errors.Join(oerr, eerr))
 	}
 	if err == nil {
@@ -46,11 +46,11 @@ func run(ts *testscript.TestScript, name string, args ...string) int {
 	return exit.ExitCode()
 }
 
-// unstable is what differs from run to run, by the text that takes its place.
+// unstable maps a placeholder to the pattern of output that differs between runs.
 var unstable = map[string]*regexp.Regexp{
 	"UUID":                             regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`),
 	"FINGERPRINT of 128 random bits..": regexp.MustCompile(`\b[0-9a-f]{32}\b`),
-	// The reason is the first or a later one, as it happens.
+	// The reported reason depends on timing.
 	"OFFLINE: WHY":        regexp.MustCompile(`OFFLINE: [^\n]+`),
 	"time=T":              regexp.MustCompile(`time=[^ ]+`),
 	"YYYYMMDDThhmmss":     regexp.MustCompile(`[0-9]{8}T[0-9]{6}\.[0-9]+Z`),
@@ -59,9 +59,9 @@ var unstable = map[string]*regexp.Regexp{
 	"YYYY-MM-DD hh:mm:ss": regexp.MustCompile(`20[0-9][0-9]-[01][0-9]-[0-3][0-9] [0-9:]{8}`),
 }
 
-// stable puts the same text in the place of what differs from run to run. Addresses
-// keep their length, and so tables their form.
-func (w *world) stable(s string) string {
+// normalize replaces output that differs between runs with placeholders. Addresses keep their length, so that
+// tables stay aligned.
+func (w *world) normalize(s string) string {
 	for text, re := range unstable {
 		s = re.ReplaceAllString(s, text)
 	}
@@ -76,7 +76,7 @@ func lookPath(ts *testscript.TestScript, name string) string {
 			return p
 		}
 	}
-	ts.Fatalf("there is no program %s", name)
+	ts.Fatalf("binary %s not found", name)
 	return ""
 }
 
@@ -92,8 +92,8 @@ func codeCmd(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// pause is how often await looks.
-const pause = 20 * time.Millisecond
+// awaitInterval is the polling interval of the await command.
+const awaitInterval = 20 * time.Millisecond
 
 // awaitCmd is the script command "await".
 func awaitCmd(ts *testscript.TestScript, neg bool, args []string) {
@@ -106,9 +106,9 @@ func awaitCmd(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	re, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
-	// The environment is the script's; what was printed in vain is not logged.
+	// Use the script's environment. Only the output of the last attempt is logged.
 	var out bytes.Buffer
-	seen := poll(pause, func() bool {
+	seen := poll(awaitInterval, func() bool {
 		out.Reset()
 		cmd := exec.Command(lookPath(ts, args[1]), args[2:]...)
 		cmd.Dir = ts.MkAbs(".")
@@ -119,10 +119,10 @@ func awaitCmd(ts *testscript.TestScript, neg bool, args []string) {
 		err := cmd.Run()
 		return re.Match(out.Bytes()) != gone && (err == nil || !gone)
 	})
-	_, werr := io.WriteString(ts.Stdout(), worldOf(ts).stable(out.String()))
+	_, werr := io.WriteString(ts.Stdout(), worldOf(ts).normalize(out.String()))
 	ts.Check(werr)
 	if !seen {
-		ts.Fatalf("%q did not come within %s", args[0], limit)
+		ts.Fatalf("timed out waiting for %q after %s", args[0], timeout)
 	}
 }
 
@@ -152,7 +152,7 @@ func clusterCmd(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	controllerCmd(ts, false, []string{"start"})
 	satelliteCmd(ts, false, args)
-	linstor := program("linstor")
+	linstor := binaryCmd("linstor")
 	port := strconv.Itoa(worldOf(ts).port)
 	for _, name := range args {
 		linstor(ts, false, []string{"node", "create", name, ts.Getenv("IP_" + name), "--port", port})

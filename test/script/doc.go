@@ -1,8 +1,6 @@
-// Package script runs the real programs as a user would: scripts in testdata start
-// the built controller, talk to it with the built command line over real TCP, and
-// kill and restart what they like. Only the machines that the satellites drive are
-// simulated.
+// Package script tests the real binaries as a user would run them. The scripts in testdata start the
+// controller, talk to it with the CLI over TCP, and kill and restart the daemons. Only the hosts that the
+// satellites manage are simulated.
 //
-// Invariant: a script leaves no process behind and never waits for time to pass; it
-// waits for what it expects to see, with a limit.
+// A script leaves no process behind and never sleeps; it waits for the expected output, with a timeout.
 package script

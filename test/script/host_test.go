@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// host is a simulated machine; its satellite is the real one, on a real port.
+// host is a simulated host with a real satellite that listens on a real port.
 type host struct {
 	name, addr, state string
 	machine           *simhost.Machine
@@ -31,7 +31,7 @@ type host struct {
 	end               func()
 }
 
-// address gives the next host its address and tells the script of it.
+// address allocates the address of a new host and exports it to the script as $IP_<name>.
 func (w *world) address(ts *testscript.TestScript, name string) string {
 	ip := w.net + strconv.Itoa(101+len(w.hosts)+len(w.strangers))
 	ts.Setenv("IP_"+name, ip)
@@ -82,8 +82,8 @@ func (w *world) host(ts *testscript.TestScript, name string) *host {
 	return h
 }
 
-// start starts the satellite. For a moment its former address may still be held by the copy of
-// this process that becomes a program of another script.
+// start starts the satellite. It retries if the address is in use: a forked child of another script can hold
+// the old listening socket until it calls exec.
 func (h *host) start(w *world) error {
 	var err error
 	poll(10*time.Millisecond, func() bool {
@@ -96,14 +96,14 @@ func (h *host) start(w *world) error {
 func (h *host) tryStart(w *world) error {
 	h.machine.Restart()
 	ready, failed := make(chan struct{}), make(chan error, 1)
-	cfg := satserver.Config{Listen: h.addr, Node: h.name, Host: h.machine.Process(), StateDir: h.state, ClaimTime: limit, Workers: 2,
+	cfg := satserver.Config{Listen: h.addr, Node: h.name, Host: h.machine.Process(), StateDir: h.state, ClaimTime: timeout, Workers: 2,
 		Log: w.log.With("node", h.name), Version: "scripted", Ready: func(string) { close(ready) }}
 	h.end = background(func(ctx context.Context) { failed <- satserver.Run(ctx, cfg) })
 	select {
 	case <-ready:
 		return nil
 	case err := <-failed:
-		return fmt.Errorf("the satellite on %s has ended: %w", h.name, err)
+		return fmt.Errorf("the satellite on %s has exited: %w", h.name, err)
 	}
 }
 
@@ -117,26 +117,26 @@ func (h *host) stop() {
 	h.end = nil
 }
 
-// verbs is what can be done to a host.
+// verbs holds the actions of the script command "host".
 var verbs = map[string]func(h *host, args []string) (string, error){
-	// unlink removes a file as a careless user would.
+	// unlink removes a file behind the satellite's back.
 	"unlink": func(h *host, a []string) (string, error) { h.machine.Unlink(a[0]); return "", nil },
-	// exists tells whether there is a file.
+	// exists prints whether a file exists.
 	"exists": func(h *host, a []string) (string, error) {
-		_, there := h.machine.File(a[0])
-		return strconv.FormatBool(there) + "\n", nil
+		_, exists := h.machine.File(a[0])
+		return strconv.FormatBool(exists) + "\n", nil
 	},
-	// disk adds an empty disk of so many GiB.
+	// disk adds an empty disk with a size in GiB.
 	"disk": func(h *host, a []string) (string, error) {
 		gib, err := strconv.ParseInt(a[1], 10, 64)
 		h.machine.AddDisk(a[0], "serial-"+filepath.Base(a[0]), gib<<30)
 		return "", err
 	},
-	// lvm installs the tools of LVM.
+	// lvm installs the LVM tools.
 	"lvm": func(h *host, _ []string) (string, error) { h.lvm = simhost.NewLVM(h.machine); return "", nil },
-	// vg makes a volume group on a disk.
+	// vg creates a volume group on a disk.
 	"vg": func(h *host, a []string) (string, error) { return "", h.lvm.AddVG(a[0], a[1]) },
-	// fill leaves so many MiB free in /pool.
+	// fill fills /pool until only the given number of MiB is free.
 	"fill": func(h *host, a []string) (string, error) {
 		mib, err := strconv.ParseInt(a[0], 10, 64)
 		h.machine.Fill("/pool", mib<<20)
@@ -145,14 +145,14 @@ var verbs = map[string]func(h *host, args []string) (string, error){
 	// use opens a device as a user would; release closes it.
 	"use":     func(h *host, a []string) (string, error) { return "", h.machine.Hold(a[0]) },
 	"release": func(h *host, a []string) (string, error) { return "", h.machine.Release(a[0]) },
-	// write puts a text onto a device; read gets it back.
+	// write writes text to a device, and read prints it.
 	"write": func(h *host, a []string) (string, error) { return "", h.machine.SetMark(a[0], simhost.MarkData, a[1]) },
 	"read":  func(h *host, a []string) (string, error) { return h.machine.Mark(a[0], simhost.MarkData) + "\n", nil },
-	// faildisk lets the disk below a replicated volume fail.
+	// faildisk fails the backing disk of a replicated volume.
 	"faildisk": func(h *host, a []string) (string, error) { h.drbd.FailDisk(a[0], 0); return "", nil },
-	// powerloss takes the power; everything that was synced stays.
+	// powerloss simulates a power failure, which keeps only synced data.
 	"powerloss": func(h *host, _ []string) (string, error) { h.stop(); h.machine.PowerLoss(0); return "", nil },
-	// disturbed lists what was changed though it belongs to somebody else.
+	// disturbed lists the foreign objects that were modified.
 	"disturbed": func(h *host, _ []string) (string, error) { return strings.Join(h.machine.Disturbed(), "\n"), nil },
 }
 
@@ -183,13 +183,13 @@ func networkCmd(ts *testscript.TestScript, neg bool, args []string) {
 		n.HoldResync(false)
 		n.FinishResync()
 	default:
-		ts.Fatalf("network %v is unknown", args)
+		ts.Fatalf("unknown network command %v", args)
 	}
 }
 
-// kinds are programs that are no satellites of this version.
-var kinds = map[string]func(ctx context.Context) http.Handler{
-	// silent takes what it gets and never answers.
+// strangerKinds holds servers that are not satellites of this version.
+var strangerKinds = map[string]func(ctx context.Context) http.Handler{
+	// silent accepts requests and never responds.
 	"silent": func(ctx context.Context) http.Handler {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			select {
@@ -198,7 +198,7 @@ var kinds = map[string]func(ctx context.Context) http.Handler{
 			}
 		})
 	},
-	// newer is a satellite that no longer speaks this version's protocol.
+	// newer is a satellite that no longer supports this protocol version.
 	"newer": func(context.Context) http.Handler {
 		refusal := link.Refuse("VERSION_MISMATCH", v1.ApiCallRc{RetCode: v1.FailUnknownError,
 			Message: "The satellite speaks protocol versions 7 to 9 only.", Correction: "Update the controller."}).ErrorResponse
@@ -208,20 +208,20 @@ var kinds = map[string]func(ctx context.Context) http.Handler{
 			_ = json.NewEncoder(w).Encode(refusal)
 		})
 	},
-	// web is another program's server.
+	// web is an unrelated HTTP server.
 	"web": func(context.Context) http.Handler { return http.NotFoundHandler() },
 }
 
 // strangerCmd is the script command "stranger".
 func strangerCmd(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 || kinds[args[1]] == nil {
+	if neg || len(args) != 2 || strangerKinds[args[1]] == nil {
 		ts.Fatalf("usage: stranger NAME KIND")
 	}
 	w := worldOf(ts)
 	l, err := net.Listen("tcp", w.address(ts, args[0]))
 	ts.Check(err)
 	ctx, cancel := context.WithCancel(context.Background())
-	srv := &http.Server{Handler: kinds[args[1]](ctx)}
+	srv := &http.Server{Handler: strangerKinds[args[1]](ctx)}
 	stop := background(func(context.Context) { _ = srv.Serve(l) })
 	w.strangers = append(w.strangers, func() { cancel(); _ = srv.Close(); stop() })
 }

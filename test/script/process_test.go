@@ -35,21 +35,21 @@ func controllerCmd(ts *testscript.TestScript, neg bool, args []string) {
 	case "kill":
 		ts.Check(w.controller.kill())
 	default:
-		ts.Fatalf("controller %s is unknown", args[0])
+		ts.Fatalf("unknown controller command %s", args[0])
 	}
 	w.controller = nil
 }
 
-// controllerArgs make the controller use the script's files and address only.
+// controllerArgs returns arguments that confine the controller to the script's files and address.
 func (w *world) controllerArgs() []string {
 	return []string{"-c", w.path("etc"), "--logs", w.path("log"), "--rest-bind", w.controllerAddr(), "--set", "db.path=" + w.path("holdfast.db"),
-		// Scripts about access ask for tokens; see access.txtar.
+		// Scripts that test authentication override this; see access.txtar.
 		"--set", "access.mode=open", "--set", "access.token_file="}
 }
 
 func (w *world) startController(ts *testscript.TestScript, args []string) error {
 	if w.controller != nil {
-		return errors.New("the controller runs already")
+		return errors.New("the controller is already running")
 	}
 	log, err := os.OpenFile(w.path("controller.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -60,7 +60,7 @@ func (w *world) startController(ts *testscript.TestScript, args []string) error 
 	p.cmd.Dir = ts.MkAbs(".")
 	p.cmd.Env = []string{"HOME=" + w.work, "GORACE=" + ts.Getenv("GORACE"), "MASTER_PASSPHRASE=" + ts.Getenv("MASTER_PASSPHRASE")}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
-	// Even if the test itself is killed, no controller stays behind.
+	// Kill the controller even if the test process is killed.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
 		return errors.Join(err, log.Close())
@@ -70,10 +70,10 @@ func (w *world) startController(ts *testscript.TestScript, args []string) error 
 		close(p.ended)
 	}()
 	w.controller = p
-	return p.awaitAnswer("http://" + w.controllerAddr() + "/health")
+	return p.awaitHealthy("http://" + w.controllerAddr() + "/health")
 }
 
-func (p *process) awaitAnswer(url string) error {
+func (p *process) awaitHealthy(url string) error {
 	client := &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	var ended bool
 	up := poll(10*time.Millisecond, func() bool {
@@ -92,26 +92,25 @@ func (p *process) awaitAnswer(url string) error {
 	})
 	switch {
 	case ended:
-		return fmt.Errorf("the controller has ended: %w", p.err)
+		return fmt.Errorf("the controller has exited: %w", p.err)
 	case !up:
-		return errors.New("the controller does not answer")
+		return errors.New("the controller does not respond")
 	}
 	return nil
 }
 
-// stop asks the controller to end, which has to succeed: a data race would too show
-// in its exit code.
+// stop terminates the controller and requires a clean exit, because a data race only shows in the exit code.
 func (p *process) stop() error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("stop the controller: %w", err)
 	}
 	select {
 	case <-p.ended:
-	case <-time.After(limit):
+	case <-time.After(timeout):
 		return errors.Join(errors.New("the controller does not stop"), p.kill())
 	}
 	if p.err != nil {
-		return fmt.Errorf("the controller has ended: %w", p.err)
+		return fmt.Errorf("the controller has exited: %w", p.err)
 	}
 	return nil
 }

@@ -14,26 +14,27 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files in the scripts")
 
-// TestScripts runs the scripts in testdata. Each has hosts of its own; beside the
-// usual commands there are
+// TestScripts runs the scripts in testdata, each with its own hosts. In addition to the standard
+// testscript commands, scripts can use:
 //
-//	controller start [ARGS...]   starts holdfast-controller and waits until it answers
-//	controller kill|stop         ends it with SIGKILL or SIGTERM
-//	satellite NAME...            makes simulated hosts with /pool and starts their satellites
-//	satellite -stop NAME...      kills satellites; their hosts keep running
-//	satellite -start NAME...     starts them again
-//	cluster NAME...              all of the above, with nodes registered, a pool named "pool"
-//	                             on each and a group "grp" with two replicas
-//	cluster -replicated NAME...  the same with DRBD and LUKS on the hosts; the group has DRBD
-//	network cut|heal A B         parts two hosts for DRBD, or joins them again
-//	network hold|resync          keeps resyncs from going on, or lets them
-//	host NAME VERB ARGS...       does something to a host; see verbs
-//	stranger NAME KIND           a host whose port answers in another way; see kinds
-//	linstor ARGS..., holdfast …  the command line; code N linstor … wants that exit code
-//	await [-gone] RE CMD ARGS... repeats a program until its output matches, or no longer does
-//	damage FILE TEXT             overwrites a text wherever it is in a file
+//	controller start [ARGS...]     start holdfast-controller and wait until it responds
+//	controller kill|stop           stop it with SIGKILL or SIGTERM
+//	satellite NAME...              create simulated hosts with /pool and start their satellites
+//	satellite -stop NAME...        kill the satellites; their hosts keep running
+//	satellite -start NAME...       restart them
+//	cluster NAME...                all of the above, plus nodes, a storage pool "pool" on each,
+//	                               and a resource group "grp" with two replicas
+//	cluster -replicated NAME...    the same, with DRBD and LUKS on the hosts and DRBD in the group
+//	network cut|heal A B           partition or reconnect two hosts for DRBD
+//	network hold|resync            pause or finish resyncs
+//	host NAME VERB ARGS...         act on a host; see verbs
+//	stranger NAME KIND             start a server that is not a satellite; see strangerKinds
+//	linstor|holdfast ARGS...       run the CLI
+//	code N CMD ARGS...             run a binary and expect exit code N
+//	await [-gone] RE CMD ARGS...   repeat a command until its output matches, or stops matching
+//	damage FILE TEXT               overwrite every occurrence of TEXT in a file
 //
-// $CONTROLLER, $PORT, $DB and $IP_NAME are the script's own addresses and files.
+// $CONTROLLER, $PORT, $DB and $IP_NAME hold the script's addresses and files.
 func TestScripts(t *testing.T) {
 	bin := build(t)
 	testscript.Run(t, testscript.Params{
@@ -47,8 +48,8 @@ func TestScripts(t *testing.T) {
 			"host":       hostCmd,
 			"network":    networkCmd,
 			"stranger":   strangerCmd,
-			"linstor":    program("linstor"),
-			"holdfast":   program("holdfast"),
+			"linstor":    binaryCmd("linstor"),
+			"holdfast":   binaryCmd("holdfast"),
 			"code":       codeCmd,
 			"await":      awaitCmd,
 			"damage":     damageCmd,
@@ -56,7 +57,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// build builds the programs like the test itself: with the race detector if it has it.
+// build builds the binaries, with the race detector if the test itself uses it.
 func build(t *testing.T) string {
 	dir := t.TempDir()
 	args := []string{"build", "-o", dir + string(filepath.Separator)}
@@ -66,7 +67,7 @@ func build(t *testing.T) string {
 	cmd := exec.Command("go", append(args, "./cmd/...")...)
 	cmd.Dir = "../.."
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build the programs: %v\n%s", err, out)
+		t.Fatalf("build the binaries: %v\n%s", err, out)
 	}
 	if err := os.Symlink("holdfast", filepath.Join(dir, "linstor")); err != nil {
 		t.Fatal(err)

@@ -19,18 +19,18 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// limit bounds every wait; it is never reached where things work.
-const limit = 30 * time.Second
+// timeout limits every wait. A passing script never reaches it.
+const timeout = 30 * time.Second
 
-// world is what one script has.
+// world holds the state of one script.
 type world struct {
 	tb   testing.TB
 	work string
-	// net is the first three parts of the addresses; port is the same for all.
+	// net is the first three octets of all addresses, and port is the port that all daemons use.
 	net  string
 	port int
 
-	// network joins hosts with DRBD; nil where hosts have none.
+	// network connects the hosts for DRBD. It is nil if they have no DRBD.
 	network *simhost.Network
 
 	controller *process
@@ -71,7 +71,7 @@ func setup(e *testscript.Env, bin string) error {
 		"LC_ALL":             "C.UTF-8",
 		"COLUMNS":            "110",
 		"LS_CLIENT_NO_COLOR": "",
-		// Without it each program would take a second to end with the race detector.
+		// Without this, the race detector delays the exit of every binary by a second.
 		"GORACE": "atexit_sleep_ms=0",
 	} {
 		e.Setenv(k, v)
@@ -79,10 +79,9 @@ func setup(e *testscript.Env, bin string) error {
 	return nil
 }
 
-// findNetwork takes a part of 127.0.0.0/8, which is this host altogether, and a port
-// below those that the kernel gives out, so that a restarted program finds its
-// address free. All have the same number of digits, which keeps tables
-// stable, and ports are odd, since sizes are not.
+// findNetwork picks a random subnet of 127.0.0.0/8 and a port below the ephemeral range, so that a restarted
+// daemon finds its address free. All values have the same number of digits, which keeps tables aligned. Ports
+// are odd, so that they cannot be confused with sizes when the output is normalized.
 func (w *world) findNetwork() error {
 	for range 50 {
 		w.net = fmt.Sprintf("127.%d.%d.", 100+rand.IntN(100), 100+rand.IntN(100))
@@ -98,7 +97,7 @@ func (w *world) path(name string) string { return filepath.Join(w.work, name) }
 
 func (w *world) controllerAddr() string { return w.net + "100:" + strconv.Itoa(w.port) }
 
-// close ends everything that the script has left running.
+// close stops everything that the script has left running.
 func (w *world) close() {
 	if w.controller != nil {
 		if err := w.controller.stop(); err != nil {
@@ -125,13 +124,13 @@ func tail(s string, lines int) string {
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
 }
 
-// poll asks until the answer is yes, or the limit is over.
-func poll(every time.Duration, yes func() bool) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+// poll calls done until it returns true or the timeout expires.
+func poll(interval time.Duration, done func() bool) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for !yes() {
+	for !done() {
 		select {
 		case <-ctx.Done():
 			return false
@@ -141,7 +140,7 @@ func poll(every time.Duration, yes func() bool) bool {
 	return true
 }
 
-// background is a part of the test that runs until it is stopped.
+// background runs f in a goroutine and returns a function that cancels it and waits for it.
 func background(f func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup

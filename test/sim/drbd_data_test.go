@@ -11,56 +11,57 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// data is what users have written into replicated volumes and rely on.
-type data struct {
+// dataTracker records the data that simulated users have written to replicated volumes and expect to read
+// back.
+type dataTracker struct {
 	s *simulation
 
 	mu sync.Mutex
-	// words are the newest ones by the volume definition's UUID.
-	words map[string]string
-	// sure are volumes whose newest word was written with a majority: no other node with
-	// quorum may be without it.
-	sure map[string]bool
-	// given are volumes whose last good copy a user has given up.
-	given map[string]bool
-	// leaving counts commands under way that may take a replica away.
-	leaving map[string]int
-	// held are devices that a user has open, with their machines.
+	// latest holds the most recently written value, by volume definition UUID.
+	latest map[string]string
+	// quorate marks the volumes whose latest value was written under majority quorum. Every node with quorum
+	// must return that value.
+	quorate map[string]bool
+	// abandoned marks the volumes whose last UpToDate replica a user has deliberately removed.
+	abandoned map[string]bool
+	// pendingRemovals counts the in-flight operations that may remove a replica, by replicaKey.
+	pendingRemovals map[string]int
+	// held maps the devices that a user has open to their hosts.
 	held map[string]*machine
 }
 
-func newData(s *simulation) *data {
-	return &data{s: s, words: map[string]string{}, sure: map[string]bool{}, given: map[string]bool{}, leaving: map[string]int{}, held: map[string]*machine{}}
+func newDataTracker(s *simulation) *dataTracker {
+	return &dataTracker{s: s, latest: map[string]string{}, quorate: map[string]bool{}, abandoned: map[string]bool{}, pendingRemovals: map[string]int{}, held: map[string]*machine{}}
 }
 
 func replicaKey(definition, node string) string {
 	return strings.ToUpper(definition) + "/" + strings.ToUpper(node)
 }
 
-// endanger notes that a command is under way by which a user may give up copies. What
-// it gives back is called with the end; known tells whether it was seen.
-func (d *data) endanger(o op) (end func(known bool)) {
-	nothing := func(bool) {}
+// beginRemoval records the start of an operation that may remove replicas. The caller calls end when the
+// operation returns; known reports whether its outcome is known.
+func (d *dataTracker) beginRemoval(o op) (end func(known bool)) {
+	noop := func(bool) {}
 	if !d.s.replicated || d.s.watcher.world() == nil {
-		return nothing
+		return noop
 	}
 	p := strings.Split(strings.TrimPrefix(o.path, "/v1/"), "/")
 	var match func(*model.Resource) bool
 	volume := -1
 	switch {
-	case o.method == "DELETE" && p[0] == "nodes" && (len(p) == 2 || p[2] == "lost"):
-		match = func(r *model.Resource) bool { return same(r.Node, p[1]) }
+	case o.method == "DELETE" && isNodeRemovalPath(p):
+		match = func(r *model.Resource) bool { return sameName(r.Node, p[1]) }
 	case p[0] == "nodes" && len(p) == 3 && p[2] == "evacuate":
-		match = func(r *model.Resource) bool { return same(r.Node, p[1]) }
+		match = func(r *model.Resource) bool { return sameName(r.Node, p[1]) }
 	case o.method == "DELETE" && p[0] == "resource-definitions" && len(p) == 2:
-		match = func(r *model.Resource) bool { return same(r.Definition, p[1]) }
+		match = func(r *model.Resource) bool { return sameName(r.Definition, p[1]) }
 	case o.method == "DELETE" && p[0] == "resource-definitions" && p[2] == "volume-definitions":
-		match = func(r *model.Resource) bool { return same(r.Definition, p[1]) }
+		match = func(r *model.Resource) bool { return sameName(r.Definition, p[1]) }
 		volume = int(atoi(p[3]))
-	case p[0] == "resource-definitions" && len(p) > 3 && p[2] == "resources" && (o.method == "DELETE" || len(p) > 4 && p[4] != "make-available"):
-		match = func(r *model.Resource) bool { return same(r.Definition, p[1]) && same(r.Node, p[3]) }
+	case mayRemoveReplica(o.method, p):
+		match = func(r *model.Resource) bool { return sameName(r.Definition, p[1]) && sameName(r.Node, p[3]) }
 	default:
-		return nothing
+		return noop
 	}
 	var keys []string
 	for r := range d.s.watcher.world().Resources.All {
@@ -68,114 +69,132 @@ func (d *data) endanger(o op) (end func(known bool)) {
 			keys = append(keys, replicaKey(r.Definition, r.Node))
 		}
 	}
-	d.count(keys, 1)
-	d.weigh(o, p, volume)
+	d.addPending(keys, 1)
+	d.noteLastReplicaLoss(o, p, volume)
 	return func(known bool) {
-		d.weigh(o, p, volume)
+		d.noteLastReplicaLoss(o, p, volume)
 		if known {
-			d.count(keys, -1)
+			d.addPending(keys, -1)
 		}
 	}
 }
 
-func same(a, b string) bool { return strings.EqualFold(a, b) }
+// isNodeRemovalPath reports whether a DELETE of the path with segments p deletes a node or declares it lost.
+func isNodeRemovalPath(p []string) bool {
+	return p[0] == "nodes" && (len(p) == 2 || p[2] == "lost")
+}
 
-func (d *data) count(keys []string, by int) {
+// mayRemoveReplica reports whether a request for the path with segments p may remove a replica or its disk.
+func mayRemoveReplica(method string, p []string) bool {
+	isReplicaPath := p[0] == "resource-definitions" && len(p) > 3 && p[2] == "resources"
+	isReplicaAction := len(p) > 4 && p[4] != "make-available"
+	return isReplicaPath && (method == "DELETE" || isReplicaAction)
+}
+
+func sameName(a, b string) bool { return strings.EqualFold(a, b) }
+
+func (d *dataTracker) addPending(keys []string, delta int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, k := range keys {
-		d.leaving[k] += by
+		d.pendingRemovals[k] += delta
 	}
 }
 
-// weigh finds volumes of which no good copy stays if the command is carried out, where
-// the command is one by which a user may do that.
-func (d *data) weigh(o op, p []string, volume int) {
+// noteLastReplicaLoss finds the volumes that have no UpToDate replica left if the operation is carried out,
+// provided that the operation allows a user to cause this.
+func (d *dataTracker) noteLastReplicaLoss(o op, p []string, volume int) {
 	w := d.s.watcher.world()
 	for def := range w.Definitions.All {
-		if p[0] == "resource-definitions" && !same(def.Name, p[1]) {
+		if p[0] == "resource-definitions" && !sameName(def.Name, p[1]) {
 			continue
 		}
 		for _, vd := range def.Volumes {
-			gone := vd.Deleting != nil || def.Deleting != nil
-			if o.method == "DELETE" && (p[0] == "nodes" || len(p) > 2 && p[2] == "resources" || len(p) == 2 || volume == vd.Number) {
-				gone = gone || d.copies(w, def, vd) == 0
+			removed := vd.Deleting != nil || def.Deleting != nil
+			targetsReplicas := p[0] == "nodes" || len(p) > 2 && p[2] == "resources"
+			targetsVolume := len(p) == 2 || volume == vd.Number
+			if o.method == "DELETE" && (targetsReplicas || targetsVolume) {
+				removed = removed || d.countUpToDate(w, def, vd) == 0
 			}
-			if gone {
-				d.giveUp(vd.UUID)
-			} else if len(p) > 4 && p[4] == "deactivate" && d.copies(w, def, vd) == 0 {
-				d.takeOut(vd.UUID)
+			if removed {
+				d.abandon(vd.UUID)
+			} else if len(p) > 4 && p[4] == "deactivate" && d.countUpToDate(w, def, vd) == 0 {
+				d.allowStale(vd.UUID)
 			}
 		}
 	}
 }
 
-func (d *data) giveUp(uuid string) {
+func (d *dataTracker) abandon(uuid string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.given[uuid] = true
-	delete(d.words, uuid)
+	d.abandoned[uuid] = true
+	delete(d.latest, uuid)
 }
 
-// takeOut notes that a user has put the last good copy out of use: others may be used with
-// what they have.
-func (d *data) takeOut(uuid string) {
+// allowStale records that a user has deactivated the last UpToDate replica, so the other replicas may
+// legitimately serve older data.
+func (d *dataTracker) allowStale(uuid string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.sure[uuid] = false
+	d.quorate[uuid] = false
 }
 
-// copies counts the good copies of a volume that nothing is about to take away.
-func (d *data) copies(w *model.World, def *model.Definition, vd model.VolumeDefinition) (n int) {
+// countUpToDate counts the replicas of a volume that are UpToDate, hold the latest value and are not about to
+// be removed.
+func (d *dataTracker) countUpToDate(w *model.World, def *model.Definition, vd model.VolumeDefinition) (n int) {
 	rs := replica.Replicas(w, def.Name)
 	for _, r := range rs {
 		m := d.s.machines[r.Node]
 		d.mu.Lock()
-		word, leaving := d.words[vd.UUID], d.leaving[replicaKey(r.Definition, r.Node)] > 0
+		want, removing := d.latest[vd.UUID], d.pendingRemovals[replicaKey(r.Definition, r.Node)] > 0
 		d.mu.Unlock()
-		if m == nil || leaving || !replica.WillBeDiskful(w, r) || replica.MigrationTarget(rs, r.Node) != nil {
+		if m == nil || removing {
 			continue
 		}
-		if v := m.DRBD.Inspect(def.Name, vd.Number); v.Disk == "UpToDate" && d.clear(def, vd, m, v) == word {
+		if !replica.WillBeDiskful(w, r) || replica.MigrationTarget(rs, r.Node) != nil {
+			continue
+		}
+		if v := m.DRBD.Inspect(def.Name, vd.Number); v.Disk == "UpToDate" && d.read(def, vd, m, v) == want {
 			n++
 		}
 	}
 	return n
 }
 
-// clear is what a user reads on a machine whose own disk has the data.
-func (d *data) clear(_ *model.Definition, _ model.VolumeDefinition, m *machine, v simhost.DiskView) string {
+// read returns the value that a user reads from a volume on a host with a local disk.
+func (d *dataTracker) read(_ *model.Definition, _ model.VolumeDefinition, m *machine, v simhost.DiskView) string {
 	return m.Machine.Mark(v.Path, simhost.MarkData)
 }
 
-// settleWords forgets about volumes that are gone, and tells of a volume what is to be
-// read from it.
-func (d *data) word(uuid string) (word string, given bool) {
+// expected returns the value that a volume must hold, and whether the volume was abandoned.
+func (d *dataTracker) expected(uuid string) (value string, abandoned bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.words[uuid], d.given[uuid]
+	return d.latest[uuid], d.abandoned[uuid]
 }
 
-// write lets a user write to a replicated volume, or hold it open for a while.
-func (d *data) write() {
+// write simulates users who write to replicated volumes and sometimes keep them open.
+func (d *dataTracker) write() {
 	w := d.s.watcher.world()
 	if w == nil {
 		return
 	}
-	type place struct {
+	type target struct {
 		def *model.Definition
 		vd  model.VolumeDefinition
 		r   *model.Resource
 	}
-	var all []place
+	var all []target
 	for r := range w.Resources.All {
 		def, ok := w.Definitions.Get(r.Definition)
-		if !ok || r.DRBD == nil || def.Deleting != nil || r.Deleting != nil || d.s.machines[r.Node] == nil {
+		live := ok && def.Deleting == nil && r.Deleting == nil
+		if !live || r.DRBD == nil || d.s.machines[r.Node] == nil {
 			continue
 		}
 		for _, vd := range def.Volumes {
 			if vd.Deleting == nil {
-				all = append(all, place{def, vd, r})
+				all = append(all, target{def, vd, r})
 			}
 		}
 	}
@@ -185,63 +204,63 @@ func (d *data) write() {
 	}
 }
 
-func (d *data) writeTo(def *model.Definition, vd model.VolumeDefinition, r *model.Resource) {
+func (d *dataTracker) writeTo(def *model.Definition, vd model.VolumeDefinition, r *model.Resource) {
 	m := d.s.machines[r.Node]
-	word, given := d.word(vd.UUID)
+	want, abandoned := d.expected(vd.UUID)
 	v := m.DRBD.Inspect(def.Name, vd.Number)
-	if given || v.Path == "" || !vd.Initialized {
+	if abandoned || v.Path == "" || !vd.Initialized {
 		return
 	}
-	if old := m.Machine.Mark(v.Path, simhost.MarkData); old != word {
-		d.stale(def, vd, r, v, old, word)
+	if old := m.Machine.Mark(v.Path, simhost.MarkData); old != want {
+		d.checkStaleRead(def, vd, r, v, old, want)
 		return
 	}
-	next := fmt.Sprintf("word %d", d.s.journal.length())
+	next := fmt.Sprintf("value %d", d.s.journal.length())
 	if err := m.Machine.SetMark(v.Path, simhost.MarkData, next); err != nil {
-		d.s.counts.inc("writes refused", 1)
+		d.s.counts.inc("writes rejected", 1)
 		return
 	}
 	d.s.counts.inc("replicated writes", 1)
 	d.mu.Lock()
-	d.words[vd.UUID] = next
-	d.sure[vd.UUID] = d.s.majorityEverywhere(def.Name)
+	d.latest[vd.UUID] = next
+	d.quorate[vd.UUID] = d.s.hasMajorityQuorumEverywhere(def.Name)
 	d.mu.Unlock()
-	d.s.journal.note("%s/%d on %s: %q is written (%s)", def.Name, vd.Number, r.Node, next, v.Disk)
+	d.s.journal.logf("%s/%d on %s: wrote %q (%s)", def.Name, vd.Number, r.Node, next, v.Disk)
 	if _, held := d.held[v.Path+m.Name]; !held && d.s.rnd.IntN(5) == 0 && m.Machine.Hold(v.Path) == nil {
 		d.held[v.Path+m.Name] = m
-		d.s.journal.note("%s/%d on %s is in use", def.Name, vd.Number, r.Node)
+		d.s.journal.logf("%s/%d on %s is in use", def.Name, vd.Number, r.Node)
 	}
 }
 
-// stale looks whether a node would let a user work with old data. Without quorum two
-// halves cannot know of each other.
-func (d *data) stale(def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v simhost.DiskView, old, word string) {
+// checkStaleRead fails the run if a node would let a user open a volume with stale data. Without quorum this
+// is allowed, because the two sides of a partition cannot know about each other.
+func (d *dataTracker) checkStaleRead(def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v simhost.DiskView, old, want string) {
 	m := d.s.machines[r.Node]
 	if _, open := d.held[v.Path+m.Name]; open || v.Primary {
-		return // whoever has it open is held up, which does not show here
+		return // I/O on an open device is suspended, which is not visible here
 	}
-	if def.Props[replica.KeyQuorum] != "majority" || !d.sure[vd.UUID] || m.Machine.Hold(v.Path) != nil {
+	if def.Props[replica.KeyQuorum] != "majority" || !d.quorate[vd.UUID] || m.Machine.Hold(v.Path) != nil {
 		return
 	}
-	if got := m.Machine.Mark(v.Path, simhost.MarkData); got != word {
-		d.s.fail("volume %d of %s can be used on %s (%+v) with old data: %q (before: %q), written was %q; its configuration is\n%s",
-			vd.Number, def.Name, r.Node, v, got, old, word, m.config(def.Name))
+	if got := m.Machine.Mark(v.Path, simhost.MarkData); got != want {
+		d.s.fail("volume %d of %s is usable on %s (%+v) with stale data %q (before opening: %q), want %q; its configuration is\n%s",
+			vd.Number, def.Name, r.Node, v, got, old, want, m.resourceFile(def.Name))
 	}
 	_ = m.Machine.Release(v.Path)
 }
 
-// majorityEverywhere tells whether the kernels of all nodes with a disk that runs know that it
-// takes a majority to use it. One that has yet to be told can be used on its own.
-func (s *simulation) majorityEverywhere(resource string) bool {
+// hasMajorityQuorumEverywhere reports whether DRBD is configured with majority quorum on all nodes with an
+// active disk. A node that has not applied this setting yet can be used on its own.
+func (s *simulation) hasMajorityQuorumEverywhere(resource string) bool {
 	for _, r := range replica.Replicas(s.watcher.world(), resource) {
-		if replica.HasActiveDisk(r) && !s.machines[r.Node].majority(resource) {
+		if replica.HasActiveDisk(r) && !s.machines[r.Node].hasMajorityQuorum(resource) {
 			return false
 		}
 	}
 	return true
 }
 
-func (m *machine) majority(resource string) bool {
+func (m *machine) hasMajorityQuorum(resource string) bool {
 	if m == nil {
 		return false
 	}
@@ -249,62 +268,63 @@ func (m *machine) majority(resource string) bool {
 	return strings.Contains(string(accepted), "quorum majority")
 }
 
-// config is what DRBD on a machine was told of a resource.
-func (m *machine) config(resource string) string {
+// resourceFile returns the DRBD resource file of a resource on the host.
+func (m *machine) resourceFile(resource string) string {
 	conf, _ := m.Machine.Observer().ReadFile(context.Background(), resDir+"/"+resource+".res")
 	return string(conf)
 }
 
-// release closes what users have open.
-func (d *data) release() {
-	for _, k := range sorted(d.held) {
+// release closes all devices that users have open.
+func (d *dataTracker) release() {
+	for _, k := range sortedKeys(d.held) {
 		m := d.held[k]
 		_ = m.Machine.Release(strings.TrimSuffix(k, m.Name))
 	}
 	clear(d.held)
 }
 
-// check compares what is on the disks with what was written.
-func (d *data) check(w *model.World) {
+// check compares the data on the disks with the data that was written.
+func (d *dataTracker) check(w *model.World) {
 	for def := range w.Definitions.All {
 		if def.Deleting != nil || !replica.IsReplicated(def) {
 			continue
 		}
 		for _, vd := range def.Volumes {
-			if word, given := d.word(vd.UUID); word != "" && !given && vd.Deleting == nil {
-				d.checkVolume(w, def, vd, word)
+			if want, abandoned := d.expected(vd.UUID); want != "" && !abandoned && vd.Deleting == nil {
+				d.checkVolume(w, def, vd, want)
 			}
 		}
 	}
 }
 
-func (d *data) checkVolume(w *model.World, def *model.Definition, vd model.VolumeDefinition, word string) {
-	good := 0
-	var bad []string
+func (d *dataTracker) checkVolume(w *model.World, def *model.Definition, vd model.VolumeDefinition, want string) {
+	upToDate := 0
+	var mismatches []string
 	for _, r := range replica.Replicas(w, def.Name) {
-		if r.Deleting != nil || r.Inactive || d.s.obstructed(r) {
+		if r.Deleting != nil || r.Inactive || d.s.isObstructed(r) {
 			continue
 		}
 		m := d.s.machines[r.Node]
 		v := m.DRBD.Inspect(def.Name, vd.Number)
 		got := m.Machine.Mark(v.Path, simhost.MarkData)
-		d.s.counts.inc("copies checked", 1)
+		d.s.counts.inc("replicas checked", 1)
 		switch {
-		case got == "" && r.Diskless != model.Diskful && inactiveDisk(w, def.Name):
-			// It may have seen data that is on the inactive one alone, of another volume too.
-		case got != word && !d.s.anyObstructed(w, def.Name):
-			bad = append(bad, fmt.Sprintf("volume %d of %s on %s (%s) reads %q, written was %q", vd.Number, def.Name, r.Node, v.Disk, got, word))
-		case got == word && v.Disk == "UpToDate":
-			good++
+		case got == "" && r.Diskless != model.Diskful && hasInactiveDisk(w, def.Name):
+			// The diskless node may have seen data, possibly of another volume, that only the inactive
+			// replica has.
+		case got != want && !d.s.isAnyObstructed(w, def.Name):
+			mismatches = append(mismatches, fmt.Sprintf("volume %d of %s on %s (%s) reads %q, want %q", vd.Number, def.Name, r.Node, v.Disk, got, want))
+		case got == want && v.Disk == "UpToDate":
+			upToDate++
 		}
 	}
-	if good == 0 && inactiveDisk(w, def.Name) {
-		return // it may be on the inactive one alone
+	if upToDate == 0 && hasInactiveDisk(w, def.Name) {
+		return // the data may be only on the inactive replica
 	}
-	for _, b := range bad {
+	for _, b := range mismatches {
 		d.s.fail("%s", b)
 	}
-	if good == 0 {
-		d.s.fail("volume %d of %s has no good copy any more; %q was written", vd.Number, def.Name, word)
+	if upToDate == 0 {
+		d.s.fail("volume %d of %s has no UpToDate replica with the latest value %q", vd.Number, def.Name, want)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// resDir is where satellites keep DRBD's configuration.
+// resDir is the directory in which satellites keep the DRBD resource files.
 const resDir = "/var/lib/linstor.d"
 
 func (m *machine) glob(pattern string) []string {
@@ -23,9 +23,9 @@ func (m *machine) glob(pattern string) []string {
 	return files
 }
 
-// openReplica says what is not through about the replication of a ready replica.
-func (s *simulation) openReplica(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
-	if r.DRBD == nil || s.anyObstructed(w, r.Definition) {
+// replicationPending returns why the replication of a ready replica has not settled, or "" if it has.
+func (s *simulation) replicationPending(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
+	if r.DRBD == nil || s.isAnyObstructed(w, r.Definition) {
 		return ""
 	}
 	d, ok := w.Definitions.Get(r.Definition)
@@ -33,35 +33,35 @@ func (s *simulation) openReplica(w *model.World, r *model.Resource, st *model.Re
 	case !ok:
 		return "no definition"
 	case r.Inactive && r.DRBD.RepairRequested == nil:
-		return "" // what is under way goes on when it is active again
-	case r.Toggle == model.ToggleRemoveRequested && !otherGood(w, r):
-		return "" // it is the only good copy
+		return "" // pending work resumes when it is reactivated
+	case r.Toggle == model.ToggleRemoveRequested && !hasUpToDatePeer(w, r):
+		return "" // it is the only UpToDate replica
 	case r.Toggle != model.ToggleNone:
 		return fmt.Sprintf("toggle %s", r.Toggle)
-	case r.Props[replica.KeyMigrateFrom] != "" && !s.givenUp(d) && (!inactiveDisk(w, d.Name) || otherGood(w, r)):
-		return "it still takes over from " + r.Props[replica.KeyMigrateFrom]
-	case len(d.DRBD.FormerPeers) > 0 && !inactiveDisk(w, d.Name) && !inactiveMetadata(w, d.Name):
-		return fmt.Sprintf("the nodes have yet to forget %v", d.DRBD.FormerPeers)
-	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 && !s.machines[r.Node].majority(d.Name):
-		return "it has yet to be told that a majority is needed"
-	case r.DRBD.RepairRequested != nil && !inactiveDisk(w, d.Name): // else the links tell
-		return "it has yet to join its peers again"
+	case r.Props[replica.KeyMigrateFrom] != "" && !s.hasAbandonedVolume(d) && !maybeWaitsForInactiveDisk(w, r):
+		return "still migrating from " + r.Props[replica.KeyMigrateFrom]
+	case len(d.DRBD.FormerPeers) > 0 && !hasInactiveDisk(w, d.Name) && !hasInactiveMetadata(w, d.Name):
+		return fmt.Sprintf("the nodes have not forgotten the former peers %v", d.DRBD.FormerPeers)
+	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 && !s.machines[r.Node].hasMajorityQuorum(d.Name):
+		return "majority quorum is not configured yet"
+	case r.DRBD.RepairRequested != nil && !hasInactiveDisk(w, d.Name): // otherwise the links are checked
+		return "it has not rejoined its peers"
 	}
-	return s.openVolumes(w, d, r, st)
+	return s.volumesPending(w, d, r, st)
 }
 
-func (s *simulation) openVolumes(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus) string {
+func (s *simulation) volumesPending(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus) string {
 	for _, vd := range d.Volumes {
 		vs, ok := st.Volume(vd.Number)
-		if s.given(vd) {
-			continue // see givenUp
+		if s.isAbandoned(vd) {
+			continue // see hasAbandonedVolume
 		}
 		switch want := "UpToDate"; {
 		case vd.Deleting != nil:
 			continue
-		case vd.Resize != nil && !inactiveDisk(w, d.Name):
-			return fmt.Sprintf("volume %d is still resized: %+v", vd.Number, *vd.Resize)
-		case !ok && firstInactive(w, r, vd):
+		case vd.Resize != nil && !hasInactiveDisk(w, d.Name):
+			return fmt.Sprintf("volume %d is still being resized: %+v", vd.Number, *vd.Resize)
+		case !ok && awaitsInactiveInitializer(w, r, vd):
 			continue
 		case !ok:
 			return fmt.Sprintf("no report about volume %d", vd.Number)
@@ -69,64 +69,65 @@ func (s *simulation) openVolumes(w *model.World, d *model.Definition, r *model.R
 			if r.Diskless != model.Diskful {
 				want = "Diskless"
 			}
-			// What it would take its data from may be on an inactive one alone.
-			if vs.DiskState != want && (!inactiveDisk(w, d.Name) || otherGood(w, r)) {
+			// Its sync source may be an inactive replica.
+			if vs.DiskState != want && !maybeWaitsForInactiveDisk(w, r) {
 				return fmt.Sprintf("volume %d is %s", vd.Number, vs.DiskState)
 			}
-			// Taking down a report waits where the store has failed.
-			if now := s.machines[r.Node].DRBD.Inspect(d.Name, vd.Number).Disk; now != "" && now != vs.DiskState {
-				return fmt.Sprintf("volume %d is %s, and %s was reported", vd.Number, now, vs.DiskState)
+			// Recording a report is delayed if the database has failed.
+			if actual := s.machines[r.Node].DRBD.Inspect(d.Name, vd.Number).Disk; actual != "" && actual != vs.DiskState {
+				return fmt.Sprintf("volume %d is %s, but %s was reported", vd.Number, actual, vs.DiskState)
 			}
 		}
 	}
-	if r.Diskless != model.Diskful && otherGood(w, r) && trustsNobody(st) {
-		return "it takes no copy for good"
+	if r.Diskless != model.Diskful && hasUpToDatePeer(w, r) && seesNoUpToDatePeer(st) {
+		return "it sees no peer as UpToDate"
 	}
-	return openLinks(w, r, st)
+	return linksPending(w, r, st)
 }
 
-// givenUp tells whether the user has deleted the last copy of a volume that others would take
-// it from.
-func (s *simulation) givenUp(d *model.Definition) bool {
-	return slices.ContainsFunc(d.Volumes, s.given)
+// hasAbandonedVolume reports whether the user has deleted the last replica from which the other replicas of
+// any volume could sync.
+func (s *simulation) hasAbandonedVolume(d *model.Definition) bool {
+	return slices.ContainsFunc(d.Volumes, s.isAbandoned)
 }
 
-// given tells of one volume what givenUp does.
-func (s *simulation) given(vd model.VolumeDefinition) bool {
-	_, given := s.data.word(vd.UUID)
-	return given
+// isAbandoned is like hasAbandonedVolume for a single volume.
+func (s *simulation) isAbandoned(vd model.VolumeDefinition) bool {
+	_, abandoned := s.data.expected(vd.UUID)
+	return abandoned
 }
 
-// firstInactive tells whether a node without a disk does without a volume for now, as the
-// replica that is to begin it is inactive: nobody has had any data of it yet.
-func firstInactive(w *model.World, r *model.Resource, vd model.VolumeDefinition) bool {
-	first, ok := w.Resources.Get(r.Definition, vd.Props[drbdalloc.KeyWinner])
-	return ok && first.Inactive && r.Diskless != model.Diskful && !vd.Initialized
+// awaitsInactiveInitializer reports whether a diskless node omits a volume for now because the replica that
+// must initialize it is inactive. No node has any data of the volume yet.
+func awaitsInactiveInitializer(w *model.World, r *model.Resource, vd model.VolumeDefinition) bool {
+	initializer, ok := w.Resources.Get(r.Definition, vd.Props[drbdalloc.KeyWinner])
+	initializerInactive := ok && initializer.Inactive
+	return initializerInactive && r.Diskless != model.Diskful && !vd.Initialized
 }
 
-// trustsNobody tells whether a node without a disk takes a volume from none of its peers.
-func trustsNobody(st *model.ResourceStatus) bool {
+// seesNoUpToDatePeer reports whether a diskless node has a volume for which it sees no peer as UpToDate.
+func seesNoUpToDatePeer(st *model.ResourceStatus) bool {
 	if st.DRBD == nil {
 		return false
 	}
 	for _, v := range st.Volumes {
-		trusts := len(st.DRBD.Links) == 0
+		seesUpToDate := len(st.DRBD.Links) == 0
 		for _, l := range st.DRBD.Links {
 			for _, lv := range l.Volumes {
-				trusts = trusts || lv.Number == v.Number && lv.Disk == "UpToDate"
+				seesUpToDate = seesUpToDate || lv.Number == v.Number && lv.Disk == "UpToDate"
 			}
 		}
-		if !trusts {
+		if !seesUpToDate {
 			return true
 		}
 	}
 	return false
 }
 
-// lastCopy tells whether a replica that is to lose its disk waits with it, in good order,
-// because nobody else has the data any more.
-func (s *simulation) lastCopy(w *model.World, r *model.Resource, st *model.ResourceStatus) bool {
-	if r.Toggle != model.ToggleRemoving || r.Inactive || otherGood(w, r) {
+// keepsLastDisk reports whether a replica whose disk is being removed correctly keeps it, because no other
+// replica has the data.
+func (s *simulation) keepsLastDisk(w *model.World, r *model.Resource, st *model.ResourceStatus) bool {
+	if r.Toggle != model.ToggleRemoving || r.Inactive || hasUpToDatePeer(w, r) {
 		return false
 	}
 	d, known := w.Definitions.Get(r.Definition)
@@ -134,8 +135,8 @@ func (s *simulation) lastCopy(w *model.World, r *model.Resource, st *model.Resou
 		return false
 	}
 	for _, v := range r.Volumes {
-		if vd, has := d.Volume(v.Number); has && (!vd.Initialized || s.given(vd)) {
-			continue // nobody has had any data of it, or has it any more
+		if vd, has := d.Volume(v.Number); has && (!vd.Initialized || s.isAbandoned(vd)) {
+			continue // no node has ever had its data, or has it anymore
 		}
 		if vs, ok := st.Volume(v.Number); !ok || vs.DiskState != "UpToDate" {
 			return false
@@ -144,16 +145,17 @@ func (s *simulation) lastCopy(w *model.World, r *model.Resource, st *model.Resou
 	return true
 }
 
-// openLinks says which connection is not made. A node without a disk keeps away from data
-// that is older than what it has seen, which may be on an inactive one alone.
-func openLinks(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
+// linksPending returns which connection is not established, or "". A diskless node does not connect to data
+// that is older than the data it has seen, and the newer data may be only on an inactive replica.
+func linksPending(w *model.World, r *model.Resource, st *model.ResourceStatus) string {
 	if st.DRBD == nil {
 		return ""
 	}
-	waits := inactiveDisk(w, r.Definition)
+	mayWait := hasInactiveDisk(w, r.Definition)
 	for _, l := range st.DRBD.Links {
 		peer, ok := w.Resources.Get(r.Definition, l.Peer)
-		if waits && (r.Diskless != model.Diskful || ok && peer.Diskless != model.Diskful) {
+		involvesDiskless := r.Diskless != model.Diskful || ok && peer.Diskless != model.Diskful
+		if mayWait && involvesDiskless {
 			continue
 		}
 		if l.State != "Connected" {
@@ -163,8 +165,8 @@ func openLinks(w *model.World, r *model.Resource, st *model.ResourceStatus) stri
 	return ""
 }
 
-// otherGood tells whether another replica says that it has all data.
-func otherGood(w *model.World, r *model.Resource) bool {
+// hasUpToDatePeer reports whether another active diskful replica is reported as UpToDate.
+func hasUpToDatePeer(w *model.World, r *model.Resource) bool {
 	for _, o := range replica.Replicas(w, r.Definition) {
 		if o != r && replica.HasActiveDisk(o) && replica.IsUpToDate(w, o) {
 			return true
@@ -173,9 +175,9 @@ func otherGood(w *model.World, r *model.Resource) bool {
 	return false
 }
 
-// inactiveDisk tells whether an inactive replica has a disk now: what is on it, or room on
-// it, may be what the others wait for.
-func inactiveDisk(w *model.World, definition string) bool {
+// hasInactiveDisk reports whether an inactive replica currently has a disk. The other replicas may be waiting
+// for its data or for it to be resized.
+func hasInactiveDisk(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
 		if r.Inactive && (r.Diskless == model.Diskful || replica.IsRemovingDisk(r)) {
 			return true
@@ -184,24 +186,24 @@ func inactiveDisk(w *model.World, definition string) bool {
 	return false
 }
 
-// inactiveMetadata tells whether an inactive replica may have DRBD's metadata, as one that was about
-// to get a disk may. Its node forgets former peers only when it is active again.
-func inactiveMetadata(w *model.World, definition string) bool {
+// hasInactiveMetadata reports whether an inactive replica may have DRBD metadata, for example because it was
+// about to get a disk. Its node forgets former peers only when the replica is reactivated.
+func hasInactiveMetadata(w *model.World, definition string) bool {
 	return slices.ContainsFunc(replica.Replicas(w, definition), func(r *model.Resource) bool { return r.Inactive && desired.HasMetadataOnNode(r) })
 }
 
-// checkReplicas checks what must hold of the replication of a settled state.
+// checkReplicas checks the replication invariants of a settled state.
 func (s *simulation) checkReplicas() {
 	if !s.replicated {
 		return
 	}
 	w := s.c.World()
 	s.data.check(w)
-	for _, n := range sorted(s.machines) {
+	for _, n := range sortedKeys(s.machines) {
 		s.checkKernel(w, s.machines[n])
 	}
 	for d := range w.Definitions.All {
-		if d.Deleting != nil || s.anyObstructed(w, d.Name) {
+		if d.Deleting != nil || s.isAnyObstructed(w, d.Name) {
 			continue
 		}
 		for r := range w.Resources.Under(d.Name) {
@@ -217,21 +219,23 @@ func (s *simulation) checkDRBDSize(w *model.World, d *model.Definition, r *model
 	m := s.machines[r.Node]
 	for _, vd := range d.Volumes {
 		v := m.DRBD.Inspect(d.Name, vd.Number)
-		// Where nobody has ever had a disk there is no device either.
-		if _, given := s.data.word(vd.UUID); given || !vd.Initialized {
+		// A volume that has never had a disk has no device either.
+		if _, abandoned := s.data.expected(vd.UUID); abandoned || !vd.Initialized {
 			continue
 		}
 		got := m.Machine.DeviceSize(v.Path) >> 10
-		if got == 0 && v.Disk == "Diskless" && inactiveDisk(w, d.Name) && !s.hasDisk(w, d.Name, vd.Number) {
-			continue // a node without a disk learns the size from the first that has one
+		sizeUnknown := got == 0 && v.Disk == "Diskless"
+		if sizeUnknown && hasInactiveDisk(w, d.Name) && !s.hasDisk(w, d.Name, vd.Number) {
+			continue // a diskless node learns the size from its first diskful peer
 		}
-		if vd.Deleting == nil && (vd.Resize == nil || !inactiveDisk(w, d.Name)) && got < vd.SizeKiB {
-			s.fail("DRBD's volume %d of %s on %s has %d KiB, wanted %d", vd.Number, d.Name, r.Node, got, vd.SizeKiB)
+		resizeDeferred := vd.Resize != nil && hasInactiveDisk(w, d.Name)
+		if vd.Deleting == nil && !resizeDeferred && got < vd.SizeKiB {
+			s.fail("DRBD volume %d of %s on %s has %d KiB, want %d", vd.Number, d.Name, r.Node, got, vd.SizeKiB)
 		}
 	}
 }
 
-// hasDisk tells whether DRBD has a disk of a volume on any node.
+// hasDisk reports whether DRBD has a disk attached for a volume on any node.
 func (s *simulation) hasDisk(w *model.World, definition string, volume int) bool {
 	for _, r := range replica.Replicas(w, definition) {
 		if disk := s.machines[r.Node].DRBD.Inspect(definition, volume).Disk; disk != "" && disk != "Diskless" {
@@ -241,48 +245,56 @@ func (s *simulation) hasDisk(w *model.World, definition string, volume int) bool
 	return false
 }
 
-// checkKernel finds what is left over on a machine of resources that are gone.
+// checkKernel checks that nothing of a deleted resource is left on a host.
 func (s *simulation) checkKernel(w *model.World, m *machine) {
-	up := func(name string) bool {
+	shouldBeUp := func(name string) bool {
 		r, ok := w.Resources.Get(name, m.Name)
-		return ok && r.DRBD != nil && (!r.Inactive || s.obstructed(r))
+		if !ok || r.DRBD == nil {
+			return false
+		}
+		return !r.Inactive || s.isObstructed(r)
 	}
 	for _, name := range m.DRBD.Running() {
-		if !up(name) {
-			s.fail("DRBD's resource %s is left over in the kernel of %s", name, m.Name)
+		if !shouldBeUp(name) {
+			s.fail("DRBD resource %s is left over in the kernel of %s", name, m.Name)
 		}
 	}
 	for _, f := range append(m.glob(resDir+"/*.res"), m.glob(resDir+"/.backup/*.res")...) {
-		if !up(strings.TrimSuffix(path.Base(f), ".res")) {
+		if !shouldBeUp(strings.TrimSuffix(path.Base(f), ".res")) {
 			s.fail("the file %s is left over on %s", f, m.Name)
 		}
 	}
 	for _, name := range m.LUKS.Mappings() {
 		definition, _, _ := strings.Cut(strings.TrimPrefix(name, "Linstor-Crypt-"), "_")
-		if !up(definition) {
+		if !shouldBeUp(definition) {
 			s.fail("the mapping %s is left over on %s", name, m.Name)
 		}
 	}
 }
 
-// noteReplicas writes into the journal how all replicas stand.
-func (s *simulation) noteReplicas() {
+// logReplicas writes the state of the replicas involved in a failure to the journal.
+func (s *simulation) logReplicas() {
 	w := s.c.World()
 	for n := range w.Nodes.All {
-		s.journal.note("at the end: node %s, evacuating %v, evicted %v", n.Name, n.Evacuating, n.Evicted)
+		s.journal.logf("at the end: node %s, evacuating %v, evicted %v", n.Name, n.Evacuating, n.Evicted)
 	}
-	wrong := strings.Join(s.wrong, " ")
+	violations := strings.Join(s.violations, " ")
 	for d := range w.Definitions.All {
-		if !strings.Contains(wrong, d.Name) {
+		if !strings.Contains(violations, d.Name) {
 			continue
 		}
-		s.journal.note("at the end: %s, props %v, volumes %+v", d.Name, d.Props, d.Volumes)
+		s.journal.logf("at the end: %s, props %v, volumes %+v", d.Name, d.Props, d.Volumes)
 		for r := range w.Resources.Under(d.Name) {
-			s.journal.note("at the end: %s on %s: diskless %q, toggle %q, inactive %v, deleting %v, %+v, props %v, volumes %+v",
+			s.journal.logf("at the end: %s on %s: diskless %q, toggle %q, inactive %v, deleting %v, %+v, props %v, volumes %+v",
 				r.Definition, r.Node, r.Diskless, r.Toggle, r.Inactive, r.Deleting != nil, r.DRBD, r.Props, r.Volumes)
 			if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok {
-				s.journal.note("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v", r.Definition, r.Node, st.Progress, st.Activity, st.Problem, st.Volumes, st.DRBD)
+				s.journal.logf("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v", r.Definition, r.Node, st.Progress, st.Activity, st.Problem, st.Volumes, st.DRBD)
 			}
 		}
 	}
+}
+
+// maybeWaitsForInactiveDisk reports whether the only source from which r could sync may be an inactive replica.
+func maybeWaitsForInactiveDisk(w *model.World, r *model.Resource) bool {
+	return hasInactiveDisk(w, r.Definition) && !hasUpToDatePeer(w, r)
 }

@@ -13,18 +13,19 @@ import (
 
 const (
 	passphrasePath = "/v1/encryption/passphrase"
-	passphrase     = "a word that only the user knows"
+	passphrase     = "a passphrase that only the user knows"
 )
 
-// group chooses a resource group: mostly the first one.
-func (s *simulation) group() string {
+// randomGroup picks a resource group, usually "grp".
+func (s *simulation) randomGroup() string {
 	if s.replicated && s.rnd.IntN(6) == 0 {
 		return "other"
 	}
 	return "grp"
 }
 
-// layers are those that are asked for; in replicated worlds the definition knows.
+// layers returns the layer list for requests. It is nil in replicated runs, where the definition determines
+// the layers.
 func (s *simulation) layers() []v1.LayerType {
 	if s.replicated {
 		return nil
@@ -32,17 +33,17 @@ func (s *simulation) layers() []v1.LayerType {
 	return storageOnly
 }
 
-// kept is what an acknowledged call settles about a replica: in replicated worlds
-// automatisms may move it later.
-func (s *simulation) kept(key, value string) map[string]string {
+// replicaExpectation returns what an acknowledged request guarantees about a replica. In replicated runs it
+// guarantees nothing, because background workers may move the replica later.
+func (s *simulation) replicaExpectation(key, value string) map[string]string {
 	if s.replicated {
 		return nil
 	}
 	return map[string]string{key: value}
 }
 
-func (s *simulation) replicatedOps() []choice {
-	return []choice{{9, s.toggleDiskless}, {9, s.toggleDiskful}, {6, s.migrate}, {4, s.createDiskless}, {3, s.deactivate},
+func (s *simulation) replicatedOps() []weightedOp {
+	return []weightedOp{{9, s.toggleDiskless}, {9, s.toggleDiskful}, {6, s.migrate}, {4, s.createDiskless}, {3, s.deactivate},
 		{4, s.evacuate}, {2, s.quorumPolicy}, {6, s.resize}, {4, s.createVolume}}
 }
 
@@ -50,8 +51,8 @@ func (s *simulation) replicaPath(n, node string) string {
 	return "/v1/resource-definitions/" + n + "/resources/" + node
 }
 
-// replica is the name and node of a replica, mostly of one that is there.
-func (s *simulation) replica() (name, node string) {
+// randomReplica picks a resource name and a node, usually those of an existing replica.
+func (s *simulation) randomReplica() (name, node string) {
 	var all []*model.Resource
 	if w := s.watcher.world(); w != nil && s.rnd.IntN(3) > 0 {
 		for r := range w.Resources.All {
@@ -61,84 +62,84 @@ func (s *simulation) replica() (name, node string) {
 		}
 	}
 	if len(all) == 0 {
-		return s.name(), s.node()
+		return s.randomName(), s.randomNode()
 	}
 	r := all[s.rnd.IntN(len(all))]
 	return r.Definition, r.Node
 }
 
-func (s *simulation) onReplica(method, tail string) op {
-	n, node := s.replica()
-	return op{method: method, path: s.replicaPath(n, node) + tail, concerns: []string{key("res", n, "*")}}
+func (s *simulation) replicaOp(method, tail string) op {
+	n, node := s.randomReplica()
+	return op{method: method, path: s.replicaPath(n, node) + tail, affects: []string{key("res", n, "*")}}
 }
 
-func (s *simulation) toggleDiskless() op { return s.onReplica("PUT", "/toggle-disk/diskless") }
+func (s *simulation) toggleDiskless() op { return s.replicaOp("PUT", "/toggle-disk/diskless") }
 
 func (s *simulation) toggleDiskful() op {
 	tail := "/toggle-disk/diskful"
 	if s.rnd.IntN(3) > 0 {
-		tail += "/" + s.poolName()
+		tail += "/" + s.randomPoolName()
 	}
-	return s.onReplica("PUT", tail)
+	return s.replicaOp("PUT", tail)
 }
 
-// changeMind orders something, and the opposite before it is through.
-func (s *simulation) changeMind() {
-	less, more := s.opposites()
+// flipFlop starts an operation and then its opposite before the first has finished.
+func (s *simulation) flipFlop() {
+	do, undo := s.oppositeOps()
 	for range 1 + s.rnd.IntN(3) {
-		s.background(less)
-		s.pass(s.rnd.IntN(2) * s.rnd.IntN(3000))
+		s.background(do)
+		s.sleep(s.rnd.IntN(2) * s.rnd.IntN(3000))
 		if s.rnd.IntN(2) == 0 {
 			s.randomFault()
 		}
-		s.background(more)
-		s.pass(s.rnd.IntN(2) * s.rnd.IntN(3000))
+		s.background(undo)
+		s.sleep(s.rnd.IntN(2) * s.rnd.IntN(3000))
 	}
 }
 
-// opposites are two commands of which one takes back what the other orders.
-func (s *simulation) opposites() (less, more op) {
-	n, node := s.replica()
-	order := func(method, path string, body any) op {
-		return op{method: method, path: path, body: body, concerns: []string{key("res", n, "*")}}
+// oppositeOps returns two operations, of which the second undoes the first.
+func (s *simulation) oppositeOps() (do, undo op) {
+	n, node := s.randomReplica()
+	newOp := func(method, path string, body any) op {
+		return op{method: method, path: path, body: body, affects: []string{key("res", n, "*")}}
 	}
-	on, nr := s.replicaPath(n, node), int32(s.rnd.IntN(2))
+	path, nr := s.replicaPath(n, node), int32(s.rnd.IntN(2))
 	volumes := "/v1/resource-definitions/" + n + "/volume-definitions"
 	switch s.rnd.IntN(9) {
 	case 0, 1, 2:
-		return order("DELETE", on, nil), order("POST", on, v1.ResourceCreate{Resource: &v1.Resource{}})
+		return newOp("DELETE", path, nil), newOp("POST", path, v1.ResourceCreate{Resource: &v1.Resource{}})
 	case 3:
-		return order("POST", on+"/deactivate", nil), order("POST", on+"/activate", nil)
+		return newOp("POST", path+"/deactivate", nil), newOp("POST", path+"/activate", nil)
 	case 4:
-		return s.deleteVolumeOf(n, int(nr)), op{"POST", volumes, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: &nr, SizeKiB: s.sizeKiB()}},
+		return s.deleteVolumeOf(n, int(nr)), op{"POST", volumes, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: &nr, SizeKiB: s.randomSizeKiB()}},
 			nil, []string{key("size", n, strconv.Itoa(int(nr)))}}
 	}
-	return order("PUT", on+"/toggle-disk/diskless", nil), order("PUT", on+"/toggle-disk/diskful", nil)
+	return newOp("PUT", path+"/toggle-disk/diskless", nil), newOp("PUT", path+"/toggle-disk/diskful", nil)
 }
 
 func (s *simulation) migrate() op {
-	return s.onReplica("PUT", "/migrate-disk/"+s.node()+"/"+s.poolName())
+	return s.replicaOp("PUT", "/migrate-disk/"+s.randomNode()+"/"+s.randomPoolName())
 }
 
 func (s *simulation) createDiskless() op {
-	o := s.onReplica("POST", "")
+	o := s.replicaOp("POST", "")
 	o.body = v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}}
 	return o
 }
 
-// quorumPolicy switches automatisms of quorum for one definition.
+// quorumPolicy enables or disables the automatic tiebreaker of a definition.
 func (s *simulation) quorumPolicy() op {
 	props := map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": []string{"true", "false"}[s.rnd.IntN(2)]}
-	n := s.name()
+	n := s.randomName()
 	return op{method: "PUT", path: "/v1/resource-definitions/" + n, body: v1.ResourceDefinitionModify{OverrideProps: props},
-		concerns: []string{key("res", n, "*")}}
+		affects: []string{key("res", n, "*")}}
 }
 
 func (s *simulation) enterPassphrase() op {
 	return op{method: "PATCH", path: passphrasePath, body: passphrase}
 }
 
-// unlock enters the passphrase until it was taken.
+// unlock enters the passphrase until it is accepted.
 func (s *simulation) unlock() {
 	for range 10 {
 		if !s.encrypted {
@@ -148,45 +149,45 @@ func (s *simulation) unlock() {
 		if _, unlocked := s.c.World().MasterKey(); unlocked {
 			return
 		}
-		s.pass(1000)
+		s.sleep(1000)
 	}
 }
 
-func (s *simulation) replicatedFaults() []trial {
-	return []trial{{8, "nodes parted", s.parted}, {3, "nodes joined", func() { s.c.Network.HealAll() }}, {3, "host down", s.hostDown},
+func (s *simulation) replicatedFaults() []weightedFault {
+	return []weightedFault{{8, "replication partition", s.partitionReplication}, {3, "replication healed", func() { s.c.Network.HealAll() }}, {3, "host down", s.hostDown},
 		{4, "slow resync", func() { s.c.Network.HoldResync(s.rnd.IntN(2) == 0) }}, {3, "failed disk", s.failDisk}}
 }
 
-// parted cuts the connection between two nodes, or of one node to all others.
-func (s *simulation) parted() {
-	a, b := s.node(), s.node()
+// partitionReplication cuts the replication link between two nodes, or between one node and all others.
+func (s *simulation) partitionReplication() {
+	a, b := s.randomNode(), s.randomNode()
 	if a == b {
-		s.journal.note("network: %s is isolated", a)
+		s.journal.logf("network: %s is isolated", a)
 		s.c.Network.Isolate(a)
 		return
 	}
-	s.journal.note("network: %s and %s are parted", a, b)
+	s.journal.logf("network: the link between %s and %s is cut", a, b)
 	s.c.Network.Cut(a, b)
 }
 
-// hostDown lets a host lose power; it comes back some steps later.
+// hostDown cuts the power of a host. The host is restarted some steps later.
 func (s *simulation) hostDown() {
-	m := s.machine()
-	s.journal.note("machine %s is down", m.Name)
+	m := s.randomMachine()
+	s.journal.logf("host %s is down", m.Name)
 	m.Machine.PowerLoss(s.rnd.IntN(4) - 1)
 }
 
-// failDisk lets a disk below DRBD fail once.
+// failDisk makes a DRBD backing disk fail once.
 func (s *simulation) failDisk() {
-	m := s.machine()
+	m := s.randomMachine()
 	if running := m.DRBD.Running(); len(running) > 0 {
 		r := running[s.rnd.IntN(len(running))]
-		s.journal.note("machine %s: the disk of %s fails", m.Name, r)
+		s.journal.logf("host %s: the disk of %s fails", m.Name, r)
 		m.DRBD.FailDisk(r, 0)
 	}
 }
 
-// reinstall empties a host that was lost of all but its disks.
+// reinstall wipes everything except the disks from a lost host.
 func (s *simulation) reinstall(m *machine) {
 	m.Stop()
 	m.Machine.PowerLoss(-1)
@@ -198,9 +199,8 @@ func (s *simulation) reinstall(m *machine) {
 	s.restart(m)
 }
 
-// mend tells the controller that disks which have failed are good again, as a user does
-// who has replaced them.
-func (s *simulation) mend() {
+// clearSkipDisk clears SkipDisk on all replicas, as a user does after replacing the failed disks.
+func (s *simulation) clearSkipDisk() {
 	for r := range s.c.World().Resources.All {
 		if r.Props[replica.KeySkipDisk] != "" && r.Deleting == nil {
 			s.call(op{method: "PUT", path: s.replicaPath(r.Definition, r.Node), body: v1.ResourceModify{DeleteProps: []string{replica.KeySkipDisk}}})
@@ -208,45 +208,46 @@ func (s *simulation) mend() {
 	}
 }
 
-// giveUp deletes replicas that have never had all data where a disk stays unused for their
-// sake, as a user does who has nowhere else to bring data back from.
-func (s *simulation) giveUp() {
+// deleteInconsistentReplicas deletes Inconsistent replicas that keep a peer's disk detached, as a user does
+// who has no other source for the data.
+func (s *simulation) deleteInconsistentReplicas() {
 	for d := range s.c.World().Definitions.All {
-		var empty []string
-		spared := false
+		var inconsistent []string
+		diskDetached := false
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
-			spared = spared || ok && strings.Contains(st.Activity, "stays unused: the node has let go of it")
+			diskDetached = diskDetached || ok && strings.Contains(st.Activity, "stays unused: the node has let go of it")
 			if ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Inconsistent" }) {
-				empty = append(empty, r.Node)
+				inconsistent = append(inconsistent, r.Node)
 			}
 		}
-		for _, node := range empty {
-			if spared {
-				s.call(op{method: "DELETE", path: s.replicaPath(d.Name, node), concerns: []string{key("res", d.Name, "*")}})
+		for _, node := range inconsistent {
+			if diskDetached {
+				s.call(op{method: "DELETE", path: s.replicaPath(d.Name, node), affects: []string{key("res", d.Name, "*")}})
 			}
 		}
 	}
 }
 
-// goOn chooses the last copy of a volume where DRBD calls it outdated, as a user does who
-// has no other: a node that could not see another one in use may be the only one with a disk.
-func (s *simulation) goOn() {
+// acceptOutdatedSurvivors chooses the last replica of a volume as the survivor if DRBD marks it Outdated, as
+// a user does who has no other replica. A node that could not see the Primary may be the only node with a
+// disk.
+func (s *simulation) acceptOutdatedSurvivors() {
 	for d := range s.c.World().Definitions.All {
-		late := false
+		outdated := false
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
-			late = late || ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Outdated" })
+			outdated = outdated || ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Outdated" })
 		}
-		if !late {
+		if !outdated {
 			continue
 		}
 		doctor := "/v1/resource-definitions/" + d.Name + "/doctor"
-		var found v1.Diagnosis
-		if _, data := s.c.Call("GET", doctor, nil); json.Unmarshal(data, &found) != nil {
+		var diagnosis v1.Diagnosis
+		if _, data := s.c.Call("GET", doctor, nil); json.Unmarshal(data, &diagnosis) != nil {
 			continue
 		}
-		for _, c := range found.Choices {
+		for _, c := range diagnosis.Choices {
 			if len(c.Victims) == 0 {
 				s.call(op{method: "PUT", path: doctor, body: v1.DoctorRequest{Survivor: c.Survivor}})
 			}

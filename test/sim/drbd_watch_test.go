@@ -7,16 +7,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkNumbers checks that nobody has a number twice that DRBD needs once.
+// checkNumbers checks that DRBD minor numbers, node IDs and ports are unique.
 func (s *simulation) checkNumbers(w *model.World) {
 	minors, ports := map[int]string{}, map[string]string{}
 	for d := range w.Definitions.All {
 		for _, vd := range d.Volumes {
-			what := fmt.Sprintf("volume %d of %s", vd.Number, d.Name)
+			volume := fmt.Sprintf("volume %d of %s", vd.Number, d.Name)
 			if other, taken := minors[vd.Minor]; taken && vd.Minor >= 0 {
-				s.fail("revision %d: %s and %s have the minor number %d", w.Rev, other, what, vd.Minor)
+				s.fail("revision %d: %s and %s share the minor number %d", w.Rev, other, volume, vd.Minor)
 			}
-			minors[vd.Minor] = what
+			minors[vd.Minor] = volume
 		}
 		ids := map[int]string{}
 		for r := range w.Resources.Under(d.Name) {
@@ -24,30 +24,30 @@ func (s *simulation) checkNumbers(w *model.World) {
 				continue
 			}
 			if other, taken := ids[r.DRBD.NodeID]; taken {
-				s.fail("revision %d: %s on %s and %s has the node id %d", w.Rev, d.Name, other, r.Node, r.DRBD.NodeID)
+				s.fail("revision %d: the replicas of %s on %s and %s share the node ID %d", w.Rev, d.Name, other, r.Node, r.DRBD.NodeID)
 			}
 			ids[r.DRBD.NodeID] = r.Node
 			for _, p := range r.DRBD.Ports {
-				at := fmt.Sprintf("%s:%d", r.Node, p)
-				if other, taken := ports[at]; taken {
-					s.fail("revision %d: %s and %s have the port %s", w.Rev, other, d.Name, at)
+				addr := fmt.Sprintf("%s:%d", r.Node, p)
+				if other, taken := ports[addr]; taken {
+					s.fail("revision %d: %s and %s share the port %s", w.Rev, other, d.Name, addr)
 				}
-				ports[at] = d.Name
+				ports[addr] = d.Name
 			}
 		}
 	}
 }
 
-// checkGrowth checks that automatisms make no more replicas with disks than wanted.
+// checkGrowth checks that background workers never create more diskful replicas than desired.
 func (s *simulation) checkGrowth(old, now *model.World) {
 	for d := range now.Definitions.All {
-		was, ok := old.Definitions.Get(d.Name)
-		if !ok || was.UUID != d.UUID || !replica.IsReplicated(d) {
+		prev, ok := old.Definitions.Get(d.Name)
+		if !ok || prev.UUID != d.UUID || !replica.IsReplicated(d) {
 			continue
 		}
 		before, after := replica.EventualDiskfulCount(old, d.Name), replica.EventualDiskfulCount(now, d.Name)
 		if after > before && after > replica.DesiredCount(now, d) {
-			s.fail("revision %d: %s has %d replicas with disks after %d, wanted are %d, and nobody has asked for more",
+			s.fail("revision %d: %s has %d diskful replicas, up from %d, although %d are desired and no request asked for more",
 				now.Rev, d.Name, after, before, replica.DesiredCount(now, d))
 		}
 	}

@@ -10,22 +10,22 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// trial is a fault with how often it comes.
-type trial struct {
+// weightedFault is a fault and its relative frequency.
+type weightedFault struct {
 	weight int
 	name   string
-	strike func()
+	inject func()
 }
 
-// randomFault lets something go wrong.
+// randomFault injects a randomly chosen fault.
 func (s *simulation) randomFault() {
-	faults := []trial{
+	faults := []weightedFault{
 		{6, "controller killed", s.killController}, {2, "controller restarted", s.restartController},
 		{3, "takeover", s.takeover}, {5, "failing write", s.failingWrite}, {2, "slow database", s.slowStore},
 		{6, "satellite killed", s.killSatellite}, {4, "satellite killed at a step", s.killAtStep}, {3, "power loss", s.powerLoss},
 		{6, "failing commands", s.failingCommands}, {4, "partition", s.partition}, {6, "bad network", s.badNetwork},
-		{3, "stale message", func() { s.wires.replay(s.rnd.IntN) }}, {2, "full pool", s.fullPool},
-		{2, "node lost", s.nodeLost}, {2, "all well", s.calm},
+		{3, "stale message", func() { s.links.replay(s.rnd.IntN) }}, {2, "full pool", s.fullPool},
+		{2, "node lost", s.nodeLost}, {2, "all faults cleared", s.clearFaults},
 	}
 	if s.replicated {
 		faults = append(faults, s.replicatedFaults()...)
@@ -39,19 +39,19 @@ func (s *simulation) randomFault() {
 		if n -= f.weight; n < 0 {
 			s.counts.inc("faults", 1)
 			s.counts.inc(f.name, 1)
-			s.journal.note("fault: %s", f.name)
-			f.strike()
+			s.journal.logf("fault: %s", f.name)
+			f.inject()
 			return
 		}
 	}
 }
 
-// killController ends the controller at once, without giving the lease back.
+// killController kills the controller without releasing its lease, and starts a new controller.
 func (s *simulation) killController() {
 	s.counts.inc("crashes", 1)
-	s.gate.kill()
+	s.db.kill()
 	s.c.StopController()
-	s.pass(s.rnd.IntN(4000))
+	s.sleep(s.rnd.IntN(4000))
 	s.startController()
 }
 
@@ -62,35 +62,35 @@ func (s *simulation) restartController() {
 
 func (s *simulation) startController() {
 	s.c.StartController()
-	s.journal.note("the controller runs")
+	s.journal.logf("controller started")
 	if s.encrypted && s.rnd.IntN(3) > 0 {
 		s.call(s.enterPassphrase())
 	}
 }
 
-// takeover lets the controller lose its database for so long that another one takes
-// over, and then find it again.
+// takeover cuts the controller off from its database until another controller has taken over, and then
+// restores its access. The old controller becomes the zombie.
 func (s *simulation) takeover() {
-	s.endZombie()
-	s.zombieGate = s.gate
-	s.zombieGate.setAway(true)
+	s.stopZombie()
+	s.zombieDB = s.db
+	s.zombieDB.setUnavailable(true)
 	s.zombie = s.c.Release()
 	s.startController()
-	s.pass(s.rnd.IntN(3000))
-	s.zombieGate.setAway(false)
+	s.sleep(s.rnd.IntN(3000))
+	s.zombieDB.setUnavailable(false)
 	status, data := s.zombie.Call("PUT", "/v1/key-value-store/zombie?wait=1s", map[string]any{"override_props": map[string]string{"a": "b"}})
 	if status < 400 {
 		s.fail("a controller that was replaced acknowledged a change: %d %s", status, data)
 	}
-	s.journal.note("the old controller answers %d", status)
+	s.journal.logf("the old controller returned %d", status)
 	if s.rnd.IntN(2) == 0 {
-		s.endZombie()
+		s.stopZombie()
 	}
 }
 
-func (s *simulation) endZombie() {
+func (s *simulation) stopZombie() {
 	if s.zombie != nil {
-		s.zombieGate.kill()
+		s.zombieDB.kill()
 		s.zombie.Stop()
 		s.zombie = nil
 	}
@@ -106,106 +106,106 @@ func (s *simulation) slowStore() {
 	s.storeDelay.Store(int64(time.Duration(s.rnd.IntN(2000)) * time.Millisecond))
 }
 
-func (s *simulation) machine() *machine { return s.machines[s.node()] }
+func (s *simulation) randomMachine() *machine { return s.machines[s.randomNode()] }
 
-// restart starts a satellite again that was stopped or has crashed.
+// restart restarts a satellite that was stopped or has crashed.
 func (s *simulation) restart(m *machine) {
 	m.Stop()
-	s.wires.forget(m.Name)
+	s.links.forget(m.Name)
 	m.Start(s.log)
-	s.journal.note("satellite %s starts", m.Name)
+	s.journal.logf("satellite %s starts", m.Name)
 }
 
 func (s *simulation) killSatellite() {
-	m := s.machine()
+	m := s.randomMachine()
 	s.counts.inc("crashes", 1)
-	s.journal.note("satellite %s is killed", m.Name)
+	s.journal.logf("satellite %s is killed", m.Name)
 	m.Stop()
 	if s.rnd.IntN(2) == 0 {
-		s.pass(s.rnd.IntN(8000))
+		s.sleep(s.rnd.IntN(8000))
 	}
 	s.restart(m)
 }
 
 func (s *simulation) killAtStep() {
-	m := s.machine()
+	m := s.randomMachine()
 	f := simhost.Fault{Kind: simhost.Crash}
 	if s.rnd.IntN(3) == 0 {
 		f = simhost.Fault{Kind: simhost.Power, Lost: s.rnd.IntN(4) - 1}
 	}
 	n := s.rnd.IntN(8)
-	s.journal.note("machine %s: fault %+v after %d changes", m.Name, f, n)
+	s.journal.logf("host %s: fault %+v after %d changes", m.Name, f, n)
 	m.Machine.SetFaults(simhost.AfterChange(n, f))
 }
 
 func (s *simulation) powerLoss() {
-	m := s.machine()
+	m := s.randomMachine()
 	s.counts.inc("crashes", 1)
-	s.journal.note("machine %s loses power", m.Name)
+	s.journal.logf("host %s loses power", m.Name)
 	m.Machine.PowerLoss(s.rnd.IntN(4) - 1)
-	s.pass(s.rnd.IntN(5000))
+	s.sleep(s.rnd.IntN(5000))
 	s.restart(m)
 }
 
 func (s *simulation) failingCommands() {
-	m := s.machine()
+	m := s.randomMachine()
 	rates := simhost.Rates{Fail: .04, Full: .02, Hang: .03, UnknownOutcome: .04, Crash: .02, Power: .01}
-	s.journal.note("machine %s: commands fail at random", m.Name)
+	s.journal.logf("host %s: commands fail at random", m.Name)
 	m.Machine.SetFaults(simhost.Seeded(s.rnd.Uint64(), rates))
 }
 
 func (s *simulation) partition() {
-	m := s.machine()
+	m := s.randomMachine()
 	m.cut = !m.cut
-	s.journal.note("machine %s cut off: %v", m.Name, m.cut)
+	s.journal.logf("host %s cut off: %v", m.Name, m.cut)
 	m.Cut(m.cut)
 }
 
 func (s *simulation) badNetwork() {
 	p := func() float64 { return s.rnd.Float64() * .3 * float64(s.rnd.IntN(2)) }
-	t := trouble{request: p(), reply: p(), twice: p(), late: p(), again: 2 * p(), silence: p()}
-	s.journal.note("link: trouble %+v", t)
-	s.wires.set(t)
+	t := linkFaults{dropRequest: p(), dropReply: p(), duplicate: p(), delay: p(), replay: 2 * p(), breakStream: p()}
+	s.journal.logf("link: fault rates %+v", t)
+	s.links.setFaults(t)
 }
 
-// fullPool fills a file pool, or makes room again.
+// fullPool fills a file pool, or frees it if it is full.
 func (s *simulation) fullPool() {
-	m := s.machine()
+	m := s.randomMachine()
 	_, full := m.filled["/pool"]
 	if m.fill("/pool", !full) {
-		s.journal.note("machine %s: pool full: %v", m.Name, !full)
+		s.journal.logf("host %s: pool full: %v", m.Name, !full)
 	}
 }
 
-// nodeLost gives up a node that is cut off or dead.
+// nodeLost cuts a node off and declares it lost.
 func (s *simulation) nodeLost() {
-	m := s.machine()
+	m := s.randomMachine()
 	m.cut = true
 	m.Cut(true)
-	s.pass(1000)
-	s.call(s.nodeGone(m.Name, "/lost"))
+	s.sleep(1000)
+	s.call(s.deleteNodeNamed(m.Name, "/lost"))
 	if s.replicated {
 		s.reinstall(m)
 	}
 	if s.rnd.IntN(2) == 0 {
 		m.cut = false
 		m.Cut(false)
-		s.call(s.nodeNamed(m.Name))
+		s.call(s.createNodeNamed(m.Name))
 		for i := range m.pools {
-			s.call(s.poolOn(m, i))
+			s.call(s.createPoolOn(m, i))
 		}
 	}
 }
 
-// calm ends all troubles that last.
-func (s *simulation) calm() {
+// clearFaults ends all ongoing faults.
+func (s *simulation) clearFaults() {
 	s.storeDelay.Store(0)
 	if s.c.Network != nil {
 		s.c.Network.HealAll()
 		s.c.Network.HoldResync(false)
 	}
-	s.wires.set(trouble{})
-	for _, n := range sorted(s.machines) {
+	s.links.setFaults(linkFaults{})
+	for _, n := range sortedKeys(s.machines) {
 		m := s.machines[n]
 		m.Machine.SetFaults(nil)
 		m.cut = false
@@ -216,8 +216,8 @@ func (s *simulation) calm() {
 	}
 }
 
-// pass lets time go by.
-func (s *simulation) pass(millis int) {
+// sleep advances simulated time and waits until all goroutines are idle.
+func (s *simulation) sleep(millis int) {
 	time.Sleep(time.Duration(millis) * time.Millisecond)
 	synctest.Wait()
 }

@@ -16,68 +16,80 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// unsettled lists what is still on its way.
+// unsettled lists the work that has not finished yet.
 func (s *simulation) unsettled() (out []string) {
 	w := s.c.World()
-	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	addf := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	for n := range w.Nodes.All {
 		if st, ok := w.NodeStatus.Get(n.Name); !ok || st.State != model.ConnOnline {
-			say("node %s is not online: %+v", n.Name, st)
+			addf("node %s is not online: %+v", n.Name, st)
 		}
 		if n.Deleting != nil {
-			say("node %s is still being deleted", n.Name)
+			addf("node %s is still being deleted", n.Name)
 		}
 	}
 	for r := range w.Resources.All {
-		if why := s.open(w, r); why != "" {
-			say("%s on %s (deleting: %v): %s", r.Definition, r.Node, r.Deleting != nil, why)
+		if reason := s.replicaPending(w, r); reason != "" {
+			addf("%s on %s (deleting: %v): %s", r.Definition, r.Node, r.Deleting != nil, reason)
 		}
 	}
 	for d := range w.Definitions.All {
-		if d.Deleting != nil && !s.anyObstructed(w, d.Name) {
-			say("definition %s is still being deleted", d.Name)
+		if d.Deleting != nil && !s.isAnyObstructed(w, d.Name) {
+			addf("definition %s is still being deleted", d.Name)
 		}
 		for _, v := range d.Volumes {
-			if v.Deleting != nil && !s.anyObstructed(w, d.Name) {
-				say("volume definition %s/%d is still being deleted", d.Name, v.Number)
+			if v.Deleting != nil && !s.isAnyObstructed(w, d.Name) {
+				addf("volume definition %s/%d is still being deleted", d.Name, v.Number)
 			}
 		}
 	}
 	return out
 }
 
-// open says what is not through about a replica; empty for nothing.
-func (s *simulation) open(w *model.World, r *model.Resource) string {
+// replicaPending returns why a replica has not settled, or "" if it has.
+func (s *simulation) replicaPending(w *model.World, r *model.Resource) string {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	switch {
 	case !ok:
 		return "no report"
 	case st.Fingerprint != desired.Resource(w, r).Fingerprint:
-		return "the report is about another instruction"
-	case st.Progress == model.ProgressFailed && s.obstructed(r):
+		return "the report refers to a different instruction"
+	case st.Progress == model.ProgressFailed && s.isObstructed(r):
 		if st.Problem == nil || st.Problem.Message == "" || st.Problem.Correction == "" {
-			return fmt.Sprintf("the problem is not clear: %+v", st.Problem)
+			return fmt.Sprintf("the problem has no message or no correction: %+v", st.Problem)
 		}
 		return ""
-	case st.Progress == model.ProgressWorking && st.Problem == nil && s.lastCopy(w, r, st):
-		return openLinks(w, r, st)
-	case st.Progress == model.ProgressWorking && st.Problem == nil && r.DRBD != nil && r.DRBD.RepairRequested != nil && inactiveDisk(w, r.Definition):
-		return openLinks(w, r, st) // what it needs to join its peers may be on the inactive one
-	case st.Progress == model.ProgressWorking && st.Problem == nil && r.Deleting != nil && replica.IsDeletionBlocked(w, r) && inactiveDisk(w, r.Definition) && !otherGood(w, r):
-		return "" // the others are to be activated first, to get its data
+	case isWorking(st) && s.keepsLastDisk(w, r, st):
+		return linksPending(w, r, st)
+	case isWorking(st) && isRepairRequested(r) && hasInactiveDisk(w, r.Definition):
+		return linksPending(w, r, st) // it may need the inactive replica to rejoin its peers
+	case isWorking(st) && isDeletionWaiting(w, r) && maybeWaitsForInactiveDisk(w, r):
+		return "" // the peers must be activated first to receive its data
 	case st.Progress != model.ProgressReady:
 		return fmt.Sprintf("%s %s %+v", st.Progress, st.Activity, st.Problem)
 	case st.Problem != nil:
 		return fmt.Sprintf("ready, but %+v", st.Problem)
 	case r.Deleting != nil:
-		return "ready, but it is to be deleted"
+		return "ready, but it is being deleted"
 	}
-	return s.openReplica(w, r, st)
+	return s.replicationPending(w, r, st)
 }
 
-// obstructed tells whether something that is not ours, or is left over from a lost
-// node, is in the place of a volume.
-func (s *simulation) obstructed(r *model.Resource) bool {
+func isWorking(st *model.ResourceStatus) bool {
+	return st.Progress == model.ProgressWorking && st.Problem == nil
+}
+
+func isRepairRequested(r *model.Resource) bool {
+	return r.DRBD != nil && r.DRBD.RepairRequested != nil
+}
+
+func isDeletionWaiting(w *model.World, r *model.Resource) bool {
+	return r.Deleting != nil && replica.IsDeletionBlocked(w, r)
+}
+
+// isObstructed reports whether the storage name of one of the replica's volumes is occupied by a foreign
+// device or by a leftover from a lost node.
+func (s *simulation) isObstructed(r *model.Resource) bool {
 	m := s.machines[r.Node]
 	for _, v := range r.Volumes {
 		name := agent.StorageName(r.Definition, "", v.Number)
@@ -88,8 +100,8 @@ func (s *simulation) obstructed(r *model.Resource) bool {
 			if p.Name != v.Pool {
 				continue
 			}
-			d, there := m.devices(p)[name]
-			if there && d.UUID != v.UUID && s.watcher.isLost(d.UUID) {
+			d, exists := m.devices(p)[name]
+			if exists && d.UUID != v.UUID && s.watcher.isLost(d.UUID) {
 				return true
 			}
 		}
@@ -97,16 +109,16 @@ func (s *simulation) obstructed(r *model.Resource) bool {
 	return false
 }
 
-func (s *simulation) anyObstructed(w *model.World, definition string) bool {
+func (s *simulation) isAnyObstructed(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
-		if s.obstructed(r) {
+		if s.isObstructed(r) {
 			return true
 		}
 	}
 	return false
 }
 
-// checkWorld checks what must hold of a settled state.
+// checkWorld checks the invariants of a settled state.
 func (s *simulation) checkWorld() {
 	w := s.c.World()
 	s.recount(w)
@@ -120,14 +132,14 @@ func (s *simulation) checkWorld() {
 		}
 		for _, vd := range d.Volumes {
 			if _, has := r.Volume(vd.Number); !has && vd.Deleting == nil {
-				s.fail("replica of %s on %s lacks volume %d", d.Name, r.Node, vd.Number)
+				s.fail("replica of %s on %s is missing volume %d", d.Name, r.Node, vd.Number)
 			}
 		}
 	}
 }
 
-// devices lists the volumes of a pool as they are on the machine, whatever the
-// controller knows.
+// devices returns the volumes that actually exist in a pool on the host, regardless of the controller's
+// state.
 func (m *machine) devices(p provider.Pool) map[string]provider.Observed {
 	for _, prov := range all.Providers() {
 		for _, t := range prov.Kinds() {
@@ -142,73 +154,74 @@ func (m *machine) devices(p provider.Pool) map[string]provider.Observed {
 	return nil
 }
 
-type wanted struct {
+type desiredVolume struct {
 	r    *model.Resource
 	v    model.Volume
 	size int64
-	// going volumes are being deleted; they are there or not.
-	going bool
+	// optional marks a volume that may or may not exist, because its deletion or creation is pending.
+	optional bool
 }
 
-// checkMachine compares a machine with what shall be on it.
+// checkMachine compares a host with its desired state.
 func (s *simulation) checkMachine(m *machine) {
 	w := s.c.World()
-	want := map[string]wanted{}
+	want := map[string]desiredVolume{}
 	for r := range w.ResourcesOn(m.Name) {
 		d, _ := w.Definitions.Get(r.Definition)
 		for _, v := range r.Volumes {
 			if vd, ok := d.Volume(v.Number); ok && !strings.EqualFold(v.Pool, model.DefaultDisklessPool) {
-				waits := r.Inactive && r.Toggle == model.ToggleAddRequested // its disk is made when it is active again
-				want[v.UUID] = wanted{r, v, vd.SizeKiB, r.Deleting != nil || vd.Deleting != nil || r.Toggle == model.ToggleRemoving || waits}
+				addDeferred := r.Inactive && r.Toggle == model.ToggleAddRequested // its disk is created on reactivation
+				removing := r.Deleting != nil || vd.Deleting != nil || r.Toggle == model.ToggleRemoving
+				want[v.UUID] = desiredVolume{r, v, vd.SizeKiB, removing || addDeferred}
 			}
 		}
 	}
 	for _, p := range m.pools {
 		devices := m.devices(p)
-		for _, name := range sorted(devices) {
+		for _, name := range sortedKeys(devices) {
 			s.checkDevice(m, p, name, devices[name], want)
 		}
 	}
-	for _, uuid := range sorted(want) {
-		if x := want[uuid]; !x.going && !s.obstructed(x.r) {
-			s.fail("volume %d of %s is not on %s, or not whole", x.v.Number, x.r.Definition, m.Name)
+	for _, uuid := range sortedKeys(want) {
+		if x := want[uuid]; !x.optional && !s.isObstructed(x.r) {
+			s.fail("volume %d of %s is missing or incomplete on %s", x.v.Number, x.r.Definition, m.Name)
 		}
 	}
 	s.checkFiles(m)
 }
 
-// checkDevice checks one device and ticks it off.
-func (s *simulation) checkDevice(m *machine, p provider.Pool, name string, d provider.Observed, want map[string]wanted) {
-	x, wanted := want[d.UUID]
+// checkDevice checks one device and removes it from want if it matches.
+func (s *simulation) checkDevice(m *machine, p provider.Pool, name string, d provider.Observed, want map[string]desiredVolume) {
+	x, isDesired := want[d.UUID]
 	switch {
 	case m.planted[p.Name][name]:
 		return
-	case !wanted && s.watcher.isLost(d.UUID):
+	case !isDesired && s.watcher.isLost(d.UUID):
 		return
-	case !wanted:
-		s.fail("%s/%s on %s (uuid %s) is not wanted", p.Name, name, m.Name, d.UUID)
+	case !isDesired:
+		s.fail("%s/%s on %s (UUID %s) should not exist", p.Name, name, m.Name, d.UUID)
 		return
 	case x.v.Pool != p.Name || agent.StorageName(x.r.Definition, "", x.v.Number) != name:
 		s.fail("volume %d of %s is at %s/%s on %s", x.v.Number, x.r.Definition, p.Name, name, m.Name)
 		return
 	case d.SizeKiB < x.size || m.Machine.DeviceSize(d.Path) < x.size<<10:
-		if x.going || s.obstructed(x.r) {
+		if x.optional || s.isObstructed(x.r) {
 			return
 		}
-		s.fail("volume %d of %s on %s has %d KiB (%q: %d bytes), wanted %d", x.v.Number, x.r.Definition, m.Name, d.SizeKiB, d.Path,
+		s.fail("volume %d of %s on %s has %d KiB (%q: %d bytes), want %d", x.v.Number, x.r.Definition, m.Name, d.SizeKiB, d.Path,
 			m.Machine.DeviceSize(d.Path), x.size)
 		return
 	}
 	delete(want, d.UUID)
-	if mark, marked := s.marks[d.UUID]; marked && !s.watcher.isDoomed(d.UUID) {
+	if written, wasWritten := s.written[d.UUID]; wasWritten && !s.watcher.isDoomed(d.UUID) {
 		s.counts.inc("writes checked", 1)
-		if got := m.Machine.Mark(d.Path, simhost.MarkData); got != mark {
-			s.fail("volume %d of %s on %s has lost its data: %q, written was %q", x.v.Number, x.r.Definition, m.Name, got, mark)
+		if got := m.Machine.Mark(d.Path, simhost.MarkData); got != written {
+			s.fail("volume %d of %s on %s has lost its data: got %q, want %q", x.v.Number, x.r.Definition, m.Name, got, written)
 		}
 	}
 }
 
-// checkFiles finds files in the pool directories that belong to no volume.
+// checkFiles checks that every file in the pool directories belongs to a volume.
 func (s *simulation) checkFiles(m *machine) {
 	for _, p := range m.pools {
 		if !strings.HasPrefix(p.Backing, "/") {
@@ -233,7 +246,7 @@ func (s *simulation) checkFiles(m *machine) {
 	}
 }
 
-// write writes a word into a volume that is ready, as its user does.
+// write simulates users who write to unreplicated volumes that are ready.
 func (s *simulation) write() {
 	if s.c.Controller() == nil {
 		return
@@ -244,19 +257,20 @@ func (s *simulation) write() {
 	for r := range w.Resources.All {
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 		m := s.machines[r.Node]
-		if !ok || r.DRBD != nil || r.Deleting != nil || st.Progress != model.ProgressReady || m.Dead() {
+		isReady := ok && r.Deleting == nil && st.Progress == model.ProgressReady
+		if !isReady || r.DRBD != nil || m.Dead() {
 			continue
 		}
 		for _, v := range r.Volumes {
 			vs, _ := st.Volume(v.Number)
-			if vs.DevicePath == "" || s.watcher.isDoomed(v.UUID) || !m.holds(v.UUID, vs.DevicePath) {
+			if vs.DevicePath == "" || s.watcher.isDoomed(v.UUID) || !m.isDeviceOf(v.UUID, vs.DevicePath) {
 				continue
 			}
 			ready = append(ready, func() {
-				word := fmt.Sprintf("word %d", len(s.journal.lines))
-				must(m.Machine.SetMark(vs.DevicePath, simhost.MarkData, word))
-				s.marks[v.UUID] = word
-				s.journal.note("%s on %s: %q is written to %s", r.Definition, r.Node, word, vs.DevicePath)
+				value := fmt.Sprintf("value %d", len(s.journal.lines))
+				must(m.Machine.SetMark(vs.DevicePath, simhost.MarkData, value))
+				s.written[v.UUID] = value
+				s.journal.logf("%s on %s: wrote %q to %s", r.Definition, r.Node, value, vs.DevicePath)
 			})
 		}
 	}
@@ -265,8 +279,8 @@ func (s *simulation) write() {
 	}
 }
 
-// holds tells whether a device path is that of a volume now.
-func (m *machine) holds(uuid, device string) bool {
+// isDeviceOf reports whether a device path currently belongs to the volume with the given UUID.
+func (m *machine) isDeviceOf(uuid, device string) bool {
 	for _, p := range m.pools {
 		for _, d := range m.devices(p) {
 			if d.UUID == uuid && d.Path == device {

@@ -12,21 +12,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-// dice are random numbers for what runs at the same time as the driver.
-type dice struct {
+// lockedRand is a random source for goroutines that run concurrently with the driver.
+type lockedRand struct {
 	mu  sync.Mutex
 	rnd *rand.Rand
 }
 
-func newDice(seed, stream uint64) *dice { return &dice{rnd: rand.New(rand.NewPCG(seed, stream))} }
+func newLockedRand(seed, stream uint64) *lockedRand {
+	return &lockedRand{rnd: rand.New(rand.NewPCG(seed, stream))}
+}
 
-func (d *dice) hit(p float64) bool {
+func (d *lockedRand) chance(p float64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.rnd.Float64() < p
 }
 
-func (d *dice) upTo(limit time.Duration) time.Duration {
+func (d *lockedRand) upTo(limit time.Duration) time.Duration {
 	if limit <= 0 {
 		return 0
 	}
@@ -35,42 +37,40 @@ func (d *dice) upTo(limit time.Duration) time.Duration {
 	return time.Duration(d.rnd.Int64N(int64(limit)))
 }
 
-// slowHost takes its time for everything that changes the machine, so that there
-// is something to happen in between.
+// slowHost delays every host operation, so that other events can happen in between.
 type slowHost struct {
 	hostio.Host
-	dice *dice
-	most time.Duration
-	calm calm
+	rnd      *lockedRand
+	maxDelay time.Duration
+	detector busyLoopDetector
 }
 
-// calm notices a satellite that works without end and gets nowhere: it runs more
-// commands in a second than any real work takes, which is a hundred.
-type calm struct {
+// busyLoopDetector detects a satellite that is in a busy loop: it runs far more commands per second than the
+// hundred that real work needs.
+type busyLoopDetector struct {
 	s     *simulation
 	mu    sync.Mutex
 	since time.Time
 	last  []string
 }
 
-const commandsInASecond = 1500
+const maxCommandsPerSecond = 1500
 
-func (c *calm) note(cmd hostio.Cmd) {
+func (c *busyLoopDetector) record(cmd hostio.Cmd) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now := time.Now(); now.Sub(c.since) > time.Second {
 		c.since, c.last = now, c.last[:0]
 	}
 	c.last = append(c.last, cmd.String())
-	if len(c.last) > commandsInASecond {
-		panic("a satellite runs commands without end:\n" + strings.Join(c.last[len(c.last)-60:], "\n") + "\n" + c.s.story())
+	if len(c.last) > maxCommandsPerSecond {
+		panic("a satellite is running commands in a busy loop:\n" + strings.Join(c.last[len(c.last)-60:], "\n") + "\n" + c.s.failureReport())
 	}
 }
 
-// jostle lets others go first now and then. The chance is that of the program and not
-// the seed's, as for the order in which a select finds what is ready: with another one,
-// the same things happen in another order.
-func jostle() {
+// perturbSchedule occasionally yields to other goroutines. It uses the process's random source rather than
+// the seed, as select does, so that the same seed can run with different interleavings.
+func perturbSchedule() {
 	for range rand.IntN(8) - 4 {
 		runtime.Gosched()
 	}
@@ -80,8 +80,8 @@ func jostle() {
 }
 
 func (h *slowHost) wait(ctx context.Context) {
-	jostle()
-	if d := h.dice.upTo(h.most); d > 0 {
+	perturbSchedule()
+	if d := h.rnd.upTo(h.maxDelay); d > 0 {
 		select {
 		case <-time.After(d):
 		case <-ctx.Done():
@@ -91,16 +91,16 @@ func (h *slowHost) wait(ctx context.Context) {
 
 func (h *slowHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	h.wait(ctx)
-	h.calm.note(c)
-	defer jostle()
+	h.detector.record(c)
+	defer perturbSchedule()
 	return h.Host.Run(ctx, c)
 }
 
-// Stream follows a command as the host does.
+// Stream forwards to the wrapped host.
 func (h *slowHost) Stream(ctx context.Context, c hostio.Cmd, line func(string)) error {
 	s, ok := h.Host.(hostio.Streamer)
 	if !ok {
-		return errors.New("the host cannot follow commands")
+		return errors.New("the host does not support streaming")
 	}
 	return s.Stream(ctx, c, line)
 }

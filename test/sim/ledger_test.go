@@ -8,24 +8,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// ledger is what the API has acknowledged: it must be so until another command
-// changes it, whatever happens in between.
+// ledger records the state that the API has acknowledged. That state must hold until another operation
+// changes it, regardless of any faults in between.
 type ledger struct {
-	mu sync.Mutex
-	at map[string]entry
-	// under way are commands that have not ended; ended are those that have, with
-	// the moment.
-	underWay map[*promise]bool
-	ended    map[*promise]int
-	moment   int
+	mu      sync.Mutex
+	entries map[string]entry
+	// inFlight holds the operations that have not returned. ended maps the finished operations to the logical
+	// time at which they returned.
+	inFlight map[*pendingOp]bool
+	ended    map[*pendingOp]int
+	clock    int
 }
 
 func newLedger() *ledger {
-	return &ledger{at: map[string]entry{}, underWay: map[*promise]bool{}, ended: map[*promise]int{}}
+	return &ledger{entries: map[string]entry{}, inFlight: map[*pendingOp]bool{}, ended: map[*pendingOp]int{}}
 }
 
 type entry struct {
-	// value is present, absent, or a value; empty is not known.
+	// value is present, absent or a concrete value. It is empty if the state is unknown.
 	value string
 	gen   int
 }
@@ -35,37 +35,37 @@ const (
 	absent  = "absent"
 )
 
-// promise is a command under way.
-type promise struct {
-	l     *ledger
-	gens  map[string]int
-	was   map[string]string
-	wants map[string]string
-	began int
-	// patterns are the keys that it may make or change.
+// pendingOp is an operation that is in flight.
+type pendingOp struct {
+	l        *ledger
+	gens     map[string]int
+	previous map[string]string
+	wants    map[string]string
+	start    int
+	// patterns match the keys that the operation may create or change.
 	patterns []string
 }
 
-// begin notes that a command is under way that concerns some keys, or with a final
-// "*" all keys that begin so.
-func (l *ledger) begin(wants map[string]string, concerns ...string) *promise {
+// begin records the start of an operation that sets the keys in wants and may affect the keys that match the
+// patterns in affects.
+func (l *ledger) begin(wants map[string]string, affects ...string) *pendingOp {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.moment++
-	p := &promise{l: l, gens: map[string]int{}, was: map[string]string{}, wants: map[string]string{}, began: l.moment}
-	p.patterns = append(p.patterns, concerns...)
+	l.clock++
+	p := &pendingOp{l: l, gens: map[string]int{}, previous: map[string]string{}, wants: map[string]string{}, start: l.clock}
+	p.patterns = append(p.patterns, affects...)
 	for key := range wants {
 		p.patterns = append(p.patterns, key)
 	}
-	l.underWay[p] = true
+	l.inFlight[p] = true
 	touch := func(key string) {
-		e := l.at[key]
-		p.was[key] = e.value
-		l.at[key] = entry{gen: e.gen + 1}
+		e := l.entries[key]
+		p.previous[key] = e.value
+		l.entries[key] = entry{gen: e.gen + 1}
 		p.gens[key] = e.gen + 1
 	}
-	for _, c := range concerns {
-		for key := range l.at {
+	for _, c := range affects {
+		for key := range l.entries {
 			if matches(c, key) {
 				touch(key)
 			}
@@ -88,7 +88,7 @@ func (l *ledger) begin(wants map[string]string, concerns ...string) *promise {
 	return p
 }
 
-// matches compares the parts of a key with those of a pattern, where * is any.
+// matches reports whether a key matches a pattern, in which "*" matches any one segment.
 func matches(pattern, key string) bool {
 	a, b := strings.Split(pattern, "/"), strings.Split(key, "/")
 	if len(a) != len(b) {
@@ -102,32 +102,32 @@ func matches(pattern, key string) bool {
 	return true
 }
 
-// kept notes that the command was acknowledged.
-func (p *promise) kept() { p.end(func(key string) string { return p.wants[key] }) }
+// acknowledged records that the operation succeeded.
+func (p *pendingOp) acknowledged() { p.end(func(key string) string { return p.wants[key] }) }
 
-// refused notes that the command has changed nothing.
-func (p *promise) refused() { p.end(func(key string) string { return p.was[key] }) }
+// rejected records that the operation changed nothing.
+func (p *pendingOp) rejected() { p.end(func(key string) string { return p.previous[key] }) }
 
-func (p *promise) end(value func(key string) string) {
+func (p *pendingOp) end(value func(key string) string) {
 	p.l.mu.Lock()
 	defer p.l.mu.Unlock()
 	l := p.l
-	l.moment++
-	delete(l.underWay, p)
-	l.ended[p] = l.moment
+	l.clock++
+	delete(l.inFlight, p)
+	l.ended[p] = l.clock
 	for key, gen := range p.gens {
 		if l.contested(p, key) {
-			l.at[key] = entry{gen: gen + 1}
-		} else if l.at[key].gen == gen {
-			l.at[key] = entry{value: value(key), gen: gen}
+			l.entries[key] = entry{gen: gen + 1}
+		} else if l.entries[key].gen == gen {
+			l.entries[key] = entry{value: value(key), gen: gen}
 		}
 	}
 }
 
-// contested tells whether another command that concerns a key was under way at the
-// same time, so that nobody knows which of them came last.
-func (l *ledger) contested(p *promise, key string) bool {
-	hit := func(q *promise) bool {
+// contested reports whether another operation that affects the key overlapped with p, so that their order is
+// unknown.
+func (l *ledger) contested(p *pendingOp, key string) bool {
+	affectsKey := func(q *pendingOp) bool {
 		for _, pattern := range q.patterns {
 			if matches(pattern, key) {
 				return true
@@ -135,48 +135,48 @@ func (l *ledger) contested(p *promise, key string) bool {
 		}
 		return false
 	}
-	for q := range l.underWay {
-		if hit(q) {
+	for q := range l.inFlight {
+		if affectsKey(q) {
 			return true
 		}
 	}
-	for q, at := range l.ended {
-		if q != p && at > p.began && hit(q) {
+	for q, endedAt := range l.ended {
+		if q != p && endedAt > p.start && affectsKey(q) {
 			return true
 		}
 	}
 	return false
 }
 
-// unknown notes that nobody knows what the command has done.
-func (p *promise) unknown() { p.end(func(string) string { return "" }) }
+// unknown records that the outcome of the operation is unknown.
+func (p *pendingOp) unknown() { p.end(func(string) string { return "" }) }
 
-// check compares with a world; final demands that deletions are through.
-func (l *ledger) check(w *model.World, final bool, wrong func(format string, args ...any)) {
+// check compares the ledger with a World. If final is set, deletions must have completed.
+func (l *ledger) check(w *model.World, final bool, failf func(format string, args ...any)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, key := range sorted(l.at) {
-		want := l.at[key].value
+	for _, key := range sortedKeys(l.entries) {
+		want := l.entries[key].value
 		if want == "" {
 			continue
 		}
-		got, deleting := look(w, key)
+		got, deleting := lookup(w, key)
 		switch {
 		case want == got && (!final || !deleting), want == absent && deleting && !final:
 		case got == "" && want == absent:
 		case strings.HasPrefix(key, "size/") && atoi(got) >= atoi(want):
 		default:
-			wrong("acknowledged: %s is %s; it is %q (deleting: %v)", key, want, got, deleting)
+			failf("%s was acknowledged as %s, but is %q (deleting: %v)", key, want, got, deleting)
 		}
 	}
 }
 
 func atoi(s string) int64 { n, _ := strconv.ParseInt(s, 10, 64); return n }
 
-// look finds what a key stands for; deleting tells that it is on its way out.
-func look(w *model.World, key string) (value string, deleting bool) {
+// lookup returns the current value of a key in w, and whether the object is being deleted.
+func lookup(w *model.World, key string) (value string, deleting bool) {
 	p := strings.Split(key, "/")
-	is := func(ok, deleting bool) (string, bool) {
+	presence := func(ok, deleting bool) (string, bool) {
 		if !ok {
 			return absent, false
 		}
@@ -185,16 +185,16 @@ func look(w *model.World, key string) (value string, deleting bool) {
 	switch p[0] {
 	case "node":
 		n, ok := w.Nodes.Get(p[1])
-		return is(ok, ok && n.Deleting != nil)
+		return presence(ok, ok && n.Deleting != nil)
 	case "pool":
 		_, ok := w.Pools.Get(p[1], p[2])
-		return is(ok, false)
+		return presence(ok, false)
 	case "rd":
 		d, ok := w.Definitions.Get(p[1])
-		return is(ok, ok && d.Deleting != nil)
+		return presence(ok, ok && d.Deleting != nil)
 	case "res":
 		r, ok := w.Resources.Get(p[1], p[2])
-		return is(ok, ok && r.Deleting != nil)
+		return presence(ok, ok && r.Deleting != nil)
 	case "size":
 		d, ok := w.Definitions.Get(p[1])
 		if !ok {

@@ -11,16 +11,16 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// machine is one host of the cluster and what storage it has.
+// machine is a simulated host and its storage.
 type machine struct {
 	*cluster.Node
 	pools []provider.Pool
 	lvm   *simhost.LVM
 	zfs   *simhost.ZFS
-	// filled is what a full pool directory lacks.
+	// filled holds the number of bytes that were taken from each filled pool directory.
 	filled map[string]int64
 	cut    bool
-	// planted are the storage names that somebody else uses, by pool.
+	// planted holds the storage names that foreign volumes occupy, by pool.
 	planted map[string]map[string]bool
 }
 
@@ -29,28 +29,28 @@ const poolKiB = 4 << 20
 func (s *simulation) addMachine(name string) *machine {
 	m := &machine{Node: s.c.AddNode(name, poolKiB), filled: map[string]int64{}, planted: map[string]map[string]bool{}}
 	m.pools = append(m.pools, provider.Pool{Name: "pool", Kind: v1.ProviderKindFileThin, Backing: "/pool"})
-	second := s.rnd.IntN(6)
+	secondPool := s.rnd.IntN(6)
 	if s.replicated && !s.exact {
-		// What DRBD takes of devices that are rounded up differently does not fit together.
-		second = 0
+		// DRBD cannot combine devices whose sizes are rounded up differently, so use file pools only.
+		secondPool = 0
 	}
-	switch second {
+	switch secondPool {
 	case 0:
 		m.Machine.MountFS("/thick", simhost.FileSystem{Type: "ext4", CapacityBytes: poolKiB << 10})
 		m.addPool(v1.ProviderKindFile, "/thick")
 	case 1, 2:
-		m.addLVM(second == 2)
+		m.addLVM(secondPool == 2)
 	case 3, 4:
 		m.Machine.AddDisk("/dev/vdd", "d", poolKiB<<10)
 		m.zfs = simhost.NewZFS(m.Machine)
 		must(m.zfs.AddPool("tank", "/dev/vdd"))
-		m.addPool(map[int]v1.ProviderKind{3: v1.ProviderKindZfs, 4: v1.ProviderKindZfsThin}[second], "tank")
+		m.addPool(map[int]v1.ProviderKind{3: v1.ProviderKindZfs, 4: v1.ProviderKindZfsThin}[secondPool], "tank")
 	}
 	for _, p := range m.pools {
 		m.planted[p.Name] = map[string]bool{}
-		// In a replicated world it would hold up the peers too.
+		// In a replicated run, a name conflict would block the peers too.
 		if !s.replicated && s.rnd.IntN(2) == 0 {
-			m.plant(p, fmt.Sprintf("a%d_%05d", s.rnd.IntN(names), s.rnd.IntN(2)), s.rnd.IntN(3))
+			m.plant(p, fmt.Sprintf("a%d_%05d", s.rnd.IntN(numNames), s.rnd.IntN(2)), s.rnd.IntN(3))
 		}
 		m.plant(p, "other_00000", s.rnd.IntN(3))
 	}
@@ -74,45 +74,45 @@ func (m *machine) addLVM(thin bool) {
 	m.addPool(v1.ProviderKindLvmThin, "vg/thin")
 }
 
-// otherUUID is the identity of volumes of another cluster.
+// otherUUID is the UUID of the volumes that belong to another cluster.
 const otherUUID = "aaaaaaaa-2222-4333-8444-555555555555"
 
-// plant puts something of somebody else's in place that looks like a volume.
-func (m *machine) plant(p provider.Pool, name string, how int) {
+// plant creates a foreign object that looks like a Holdfast volume.
+func (m *machine) plant(p provider.Pool, name string, variant int) {
 	m.planted[p.Name][name] = true
 	switch p.Kind {
 	case v1.ProviderKindFile, v1.ProviderKindFileThin:
-		m.plantFile(p.Backing, name, how)
+		m.plantFile(p.Backing, name, variant)
 	case v1.ProviderKindLvm, v1.ProviderKindLvmThin:
 		pool := map[bool]string{true: "thin"}[p.Kind == v1.ProviderKindLvmThin]
-		tags := [][]string{nil, {"backup"}, {"holdfast.uuid." + otherUUID}}[how]
+		tags := [][]string{nil, {"backup"}, {"holdfast.uuid." + otherUUID}}[variant]
 		must(m.lvm.PlantLV("vg", pool, name, 8<<20, tags...))
 	default:
-		props := []map[string]string{nil, {"other:uuid": "x"}, {"holdfast:uuid": otherUUID}}[how]
+		props := []map[string]string{nil, {"other:uuid": "x"}, {"holdfast:uuid": otherUUID}}[variant]
 		m.zfs.PlantVolume(p.Backing+"/"+name, 8<<20, props)
 	}
 }
 
-func (m *machine) plantFile(dir, name string, how int) {
+func (m *machine) plantFile(dir, name string, variant int) {
 	img := dir + "/" + name + ".img"
 	must(m.Machine.PlantFile(img, 'f', 1<<20))
-	switch how {
+	switch variant {
 	case 1:
 		_, err := m.Machine.PlantLoop(img, 0)
 		must(err)
 	case 2:
-		side := dir + "/." + name + ".img.holdfast"
+		sidecar := dir + "/." + name + ".img.holdfast"
 		data := fmt.Appendf(nil, `{"uuid":%q,"phase":"ready","size_kib":1024}`, otherUUID)
-		must(m.Machine.WriteFile(context.Background(), hostio.File{Path: side, Data: data}))
-		m.Machine.Guard("file "+side, func() string { return "" })
+		must(m.Machine.WriteFile(context.Background(), hostio.File{Path: sidecar, Data: data}))
+		m.Machine.Guard("file "+sidecar, func() string { return "" })
 	}
 }
 
-// fill takes the free space of a file pool, or gives it back.
+// fill uses up the free space of a file pool, or frees it again. It reports whether anything changed.
 func (m *machine) fill(dir string, full bool) bool {
-	taken, is := m.filled[dir]
+	taken, isFull := m.filled[dir]
 	switch {
-	case full == is:
+	case full == isFull:
 		return false
 	case full:
 		free := m.Machine.FreeBytes(dir)

@@ -18,79 +18,79 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// simulation is one run.
+// simulation holds the state of one run.
 type simulation struct {
-	seed     uint64
-	rnd      *rand.Rand
-	log      *slog.Logger
-	c        *cluster.Cluster
-	machines map[string]*machine
-	journal  *journal
-	ledger   *ledger
-	watcher  *watcher
-	wires    *wires
-	counts   *counts
-	patience string
-	hostTime time.Duration
-	// replicated worlds have DRBD; encrypted ones LUKS below it too.
+	seed        uint64
+	rnd         *rand.Rand
+	log         *slog.Logger
+	c           *cluster.Cluster
+	machines    map[string]*machine
+	journal     *journal
+	ledger      *ledger
+	watcher     *watcher
+	links       *faultyLinks
+	counts      *counts
+	waitTimeout string
+	hostDelay   time.Duration
+	// A replicated run uses DRBD. An encrypted run also uses LUKS below it.
 	replicated, encrypted bool
-	// exact worlds have all kinds of pools, and DRBD's devices are of the exact size.
+	// An exact run uses all kinds of pools and sets DrbdOptions/ExactSize.
 	exact bool
-	data  *data
-	// marks are the words that were written into volumes, by the volume's UUID.
-	marks map[string]string
+	data  *dataTracker
+	// written holds the values that were written to unreplicated volumes, by volume UUID.
+	written map[string]string
 
-	gate       *gate
+	db         *faultyStore
 	zombie     *cluster.Running
-	zombieGate *gate
+	zombieDB   *faultyStore
 	storeDelay atomic.Int64
 	callID     atomic.Int64
 	inFlight   sync.WaitGroup
 
-	mu    sync.Mutex
-	wrong []string
+	mu         sync.Mutex
+	violations []string
 }
 
-type failNow struct{ s *simulation }
+type simTB struct{ s *simulation }
 
-func (failNow) Helper() {}
+func (simTB) Helper() {}
 
-func (f failNow) Fatalf(format string, args ...any) {
+func (f simTB) Fatalf(format string, args ...any) {
 	f.s.fail(format, args...)
-	fmt.Fprintln(os.Stderr, f.s.story())
+	fmt.Fprintln(os.Stderr, f.s.failureReport())
 	panic(fmt.Sprintf(format, args...))
 }
 
 func newSimulation(seed uint64) *simulation {
 	s := &simulation{seed: seed, rnd: rand.New(rand.NewPCG(seed, 1)), machines: map[string]*machine{},
-		journal: &journal{began: time.Now()}, ledger: newLedger(), counts: &counts{}, marks: map[string]string{}}
-	if *logged {
+		journal: &journal{start: time.Now()}, ledger: newLedger(), counts: &counts{}, written: map[string]string{}}
+	if *printLogs {
 		s.log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	} else {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.watcher, s.wires = newWatcher(s), newWires(s, newDice(seed, 2))
+	s.watcher, s.links = newWatcher(s), newFaultyLinks(s, newLockedRand(seed, 2))
 	s.exact = seed%4 == 0
-	s.replicated, s.encrypted, s.data = *drbdToo && seed%2 == 0, *drbdToo && seed%6 == 0, newData(s)
-	s.patience = []string{"0s", "2s", "30s"}[s.rnd.IntN(3)]
-	s.hostTime = []time.Duration{0, 10 * time.Millisecond, time.Second}[s.rnd.IntN(3)]
+	s.replicated, s.encrypted, s.data = *withDRBD && seed%2 == 0, *withDRBD && seed%6 == 0, newDataTracker(s)
+	s.waitTimeout = []string{"0s", "2s", "30s"}[s.rnd.IntN(3)]
+	s.hostDelay = []time.Duration{0, 10 * time.Millisecond, time.Second}[s.rnd.IntN(3)]
 	return s
 }
 
 func (s *simulation) run() {
 	s.counts.inc("runs", 1)
-	// What a satellite was asking its host when it was stopped ends within a minute.
+	// A host operation that was in flight when its satellite stopped ends within a minute.
 	defer time.Sleep(2 * time.Minute)
 	s.build()
 	defer s.c.Close()
-	defer s.endZombie()
+	defer s.stopZombie()
 	n := *steps
 	if n == 0 {
 		n = 8 + s.rnd.IntN(16)
 	}
 	for range n {
 		s.step()
-		s.look(false)
+		s.checkInvariants(false)
 		if s.failed() {
 			break
 		}
@@ -99,16 +99,16 @@ func (s *simulation) run() {
 }
 
 func (s *simulation) build() {
-	s.c = cluster.New(failNow{s}, s.log)
+	s.c = cluster.New(simTB{s}, s.log)
 	s.c.Rescan = time.Minute
-	s.c.Wire = s.wires.wrap
-	slow := newDice(s.seed, 3)
+	s.c.Wire = s.links.wrap
+	delays := newLockedRand(s.seed, 3)
 	s.c.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host {
-		return &slowHost{Host: h, dice: slow, most: s.hostTime, calm: calm{s: s}}
+		return &slowHost{Host: h, rnd: delays, maxDelay: s.hostDelay, detector: busyLoopDetector{s: s}}
 	}
 	s.c.UseStore(func() store.Store {
-		s.gate = newGate(s.c.Disk().Open(), func() time.Duration { return slow.upTo(time.Duration(s.storeDelay.Load())) })
-		return s.gate
+		s.db = newFaultyStore(s.c.Disk().Open(), func() time.Duration { return delays.upTo(time.Duration(s.storeDelay.Load())) })
+		return s.db
 	})
 	s.c.Started = s.watcher.started
 	if s.replicated {
@@ -125,39 +125,39 @@ func (s *simulation) build() {
 	for _, g := range s.groups() {
 		s.call(op{method: "POST", path: "/v1/resource-groups", body: g})
 	}
-	for _, n := range sorted(s.machines) {
-		s.call(s.nodeNamed(n))
+	for _, n := range sortedKeys(s.machines) {
+		s.call(s.createNodeNamed(n))
 		for i := range s.machines[n].pools {
-			s.call(s.poolOn(s.machines[n], i))
+			s.call(s.createPoolOn(s.machines[n], i))
 		}
 	}
-	// Resources can get in each other's way, so every run starts with several.
-	for i := range 2 + s.rnd.IntN(names-1) {
+	// Resources can interfere with each other, so every run starts with several.
+	for i := range 2 + s.rnd.IntN(numNames-1) {
 		s.call(s.spawnNamed(fmt.Sprintf("a%d", i)))
 	}
 	s.write()
 }
 
-// step is a command, a fault or both at the same time.
+// step runs an operation, injects a fault, or does both concurrently.
 func (s *simulation) step() {
 	switch n := s.rnd.IntN(10); {
 	case n == 0 && s.replicated:
-		s.changeMind()
+		s.flipFlop()
 	case n < 3:
 		s.call(s.randomOp())
 	case n < 6:
 		for range 1 + s.rnd.IntN(3) {
 			s.background(s.randomOp())
 		}
-		s.pass(s.rnd.IntN(2000))
+		s.sleep(s.rnd.IntN(2000))
 	case n < 8:
 		s.background(s.randomOp())
-		s.pass(s.rnd.IntN(1500))
+		s.sleep(s.rnd.IntN(1500))
 		s.randomFault()
 	case n == 8:
 		s.randomFault()
 	default:
-		s.pass(s.rnd.IntN(20000))
+		s.sleep(s.rnd.IntN(20000))
 		s.write()
 	}
 	if s.rnd.IntN(3) == 0 {
@@ -169,21 +169,21 @@ func (s *simulation) step() {
 	if s.rnd.IntN(4) == 0 {
 		s.data.release()
 	}
-	for _, n := range sorted(s.machines) {
+	for _, n := range sortedKeys(s.machines) {
 		if m := s.machines[n]; m.Dead() && s.rnd.IntN(2) == 0 {
 			s.restart(m)
 		}
 	}
 }
 
-// groups are the resource groups of the world; the first one is "grp".
+// groups returns the resource groups of the run. The first is "grp".
 func (s *simulation) groups() []v1.ResourceGroup {
 	var props map[string]string
 	if s.exact {
 		props = map[string]string{"DrbdOptions/ExactSize": "True"}
 	}
 	group := func(name string, stack ...string) v1.ResourceGroup {
-		return v1.ResourceGroup{Name: name, Props: props, SelectFilter: &v1.AutoSelectFilter{PlaceCount: flex(2), LayerStack: stack}}
+		return v1.ResourceGroup{Name: name, Props: props, SelectFilter: &v1.AutoSelectFilter{PlaceCount: flexInt(2), LayerStack: stack}}
 	}
 	switch {
 	case s.encrypted:
@@ -196,55 +196,55 @@ func (s *simulation) groups() []v1.ResourceGroup {
 
 func (s *simulation) background(o op) { s.inFlight.Go(func() { s.call(o) }) }
 
-// settle ends all faults and waits until the cluster is as it shall be.
+// settle clears all faults, waits until the cluster reaches its desired state, and runs the final checks.
 func (s *simulation) settle() {
-	s.journal.note("all faults end")
-	s.calm()
+	s.journal.logf("clearing all faults")
+	s.clearFaults()
 	s.data.release()
-	for _, n := range sorted(s.machines) {
+	for _, n := range sortedKeys(s.machines) {
 		s.machines[n].fill("/pool", false)
 	}
-	how := s.rnd.IntN(4)
-	if how&1 != 0 {
+	restarts := s.rnd.IntN(4)
+	if restarts&1 != 0 {
 		s.restartController()
 	}
-	if how&2 != 0 {
-		for _, n := range sorted(s.machines) {
+	if restarts&2 != 0 {
+		for _, n := range sortedKeys(s.machines) {
 			s.restart(s.machines[n])
 		}
 	}
 	s.inFlight.Wait()
 	s.unlock()
-	// Without a restart the longest pause between two tries of a satellite is ten
-	// minutes, but it looks again every minute.
-	var left []string
+	// Without a restart, a satellite backs off for up to ten minutes between retries, but it rescans every
+	// minute.
+	var pending []string
 	for i := range 300 {
 		if i%20 == 0 {
-			s.mend()
+			s.clearSkipDisk()
 		}
 		if i == 100 || i == 200 {
-			s.goOn()
-			s.giveUp()
+			s.acceptOutdatedSurvivors()
+			s.deleteInconsistentReplicas()
 		}
-		s.pass(1000)
-		if left = s.unsettled(); len(left) == 0 || s.failed() {
+		s.sleep(1000)
+		if pending = s.unsettled(); len(pending) == 0 || s.failed() {
 			break
 		}
 	}
-	for _, l := range left {
-		s.fail("does not settle: %s", l)
+	for _, l := range pending {
+		s.fail("did not settle: %s", l)
 	}
-	s.look(true)
+	s.checkInvariants(true)
 	if s.failed() && s.replicated {
-		s.noteReplicas()
+		s.logReplicas()
 	}
 }
 
-// look checks what must hold at any time, or with final at the end.
-func (s *simulation) look(final bool) {
-	for _, n := range sorted(s.machines) {
+// checkInvariants checks the invariants that must always hold and, if final is set, those of a settled state.
+func (s *simulation) checkInvariants(final bool) {
+	for _, n := range sortedKeys(s.machines) {
 		for _, d := range s.machines[n].Machine.Disturbed() {
-			s.fail("machine %s: somebody else's %s", n, d)
+			s.fail("host %s: modified foreign %s", n, d)
 		}
 	}
 	if !final {
@@ -252,25 +252,25 @@ func (s *simulation) look(final bool) {
 	}
 	s.checkWorld()
 	s.checkReplicas()
-	for _, n := range sorted(s.machines) {
+	for _, n := range sortedKeys(s.machines) {
 		s.checkMachine(s.machines[n])
 	}
 	synctest.Wait()
 	s.ledger.check(s.c.World(), true, func(format string, args ...any) {
-		if line := fmt.Sprintf(format, args...); !s.excusedKey(line) {
+		if line := fmt.Sprintf(format, args...); !s.isExcused(line) {
 			s.fail("%s", line)
 		}
 	})
 }
 
-// excusedKey tells whether a deletion cannot be through because somebody else's
-// volume is in its place.
-func (s *simulation) excusedKey(line string) bool {
+// isExcused reports whether a ledger violation is a deletion that cannot finish because a foreign volume
+// occupies its storage name.
+func (s *simulation) isExcused(line string) bool {
 	if !strings.Contains(line, "deleting: true") {
 		return false
 	}
 	for r := range s.c.World().Resources.All {
-		if r.Deleting != nil && s.obstructed(r) && strings.Contains(line, strings.ToUpper(r.Definition)) {
+		if r.Deleting != nil && s.isObstructed(r) && strings.Contains(line, strings.ToUpper(r.Definition)) {
 			return true
 		}
 	}

@@ -15,22 +15,22 @@ import (
 )
 
 var (
-	runs   = flag.Int("runs", 300, "how many runs")
-	seed   = flag.Uint64("seed", 0, "seed of the first run; 0 starts at 1")
-	steps  = flag.Int("steps", 0, "steps of a run; 0 lets the seed decide")
-	repeat = flag.Int("repeat", 1, "how often each seed is run")
-	fresh  = flag.Bool("fresh", false, "start at a seed that nobody has tried")
-	// Test/sim/replay runs replicated worlds, so that a failure can be looked at again.
-	drbdToo = flag.Bool("replicated", false, "let every second seed have DRBD, every sixth LUKS below it")
-	say     = flag.Bool("result", false, "print a result for the program that runs this one")
-	logged  = flag.Bool("log", false, "print what controller and satellites log")
-	report  = flag.Int("failures", 3, "after how many failures to stop")
+	runs       = flag.Int("runs", 300, "number of runs")
+	seed       = flag.Uint64("seed", 0, "seed of the first run; 0 starts at 1")
+	steps      = flag.Int("steps", 0, "number of steps per run; 0 derives it from the seed")
+	repeat     = flag.Int("repeat", 1, "number of times to run each seed")
+	randomSeed = flag.Bool("fresh", false, "start at a random seed")
+	// Replicated runs are off by default here. test/sim/replay runs them, where a failure can be reproduced.
+	withDRBD    = flag.Bool("replicated", false, "use DRBD for every second seed, and LUKS below it for every sixth")
+	printResult = flag.Bool("result", false, "print a machine-readable result for test/sim/replay")
+	printLogs   = flag.Bool("log", false, "print the controller and satellite logs")
+	maxFailures = flag.Int("failures", 3, "stop after this many failures")
 )
 
-// TestSim runs seeds until one of them finds something that must not be.
+// TestSim runs the simulation for a range of seeds and stops early after too many failures.
 func TestSim(t *testing.T) {
 	first := max(*seed, 1)
-	if *fresh {
+	if *randomSeed {
 		first = rand.Uint64() >> 20
 		t.Logf("first seed %d", first)
 	}
@@ -40,37 +40,37 @@ func TestSim(t *testing.T) {
 	}
 	var total counts
 	var next, failed atomic.Int64
-	began := time.Now()
+	start := time.Now()
 	t.Run("runs", func(t *testing.T) {
 		for range min(runtime.GOMAXPROCS(0), n) {
 			t.Run("worker", func(t *testing.T) {
 				t.Parallel()
-				for failed.Load() < int64(*report) {
+				for failed.Load() < int64(*maxFailures) {
 					i := next.Add(1) - 1
 					if i >= int64(n)*int64(max(*repeat, 1)) {
 						return
 					}
-					if !one(t, first+uint64(i)/uint64(max(*repeat, 1)), &total) {
+					if !runSeed(t, first+uint64(i)/uint64(max(*repeat, 1)), &total) {
 						failed.Add(1)
 					}
 				}
 			})
 		}
 	})
-	if *say {
+	if *printResult {
 		total.print()
 	}
-	t.Logf("%s, %.1f seconds", total.String(), time.Since(began).Seconds())
+	t.Logf("%s, %.1f seconds", total.String(), time.Since(start).Seconds())
 }
 
-// one is one run in a bubble of its own.
-func one(t *testing.T, seed uint64, total *counts) (good bool) {
+// runSeed runs one seed in its own synctest bubble and reports whether it passed.
+func runSeed(t *testing.T, seed uint64, total *counts) (passed bool) {
 	var s *simulation
 	defer func() {
 		if p := recover(); p != nil {
 			stacks := make([]byte, 1<<20)
-			t.Errorf("seed %d: %v\n%s\n\nall goroutines:\n%s", seed, p, s.story(), stacks[:runtime.Stack(stacks, true)])
-			good = false
+			t.Errorf("seed %d: %v\n%s\n\nall goroutines:\n%s", seed, p, s.failureReport(), stacks[:runtime.Stack(stacks, true)])
+			passed = false
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
@@ -78,34 +78,34 @@ func one(t *testing.T, seed uint64, total *counts) (good bool) {
 		s.run()
 	})
 	total.add(s.counts)
-	total.tell(s)
-	if len(s.wrong) == 0 {
+	total.record(s)
+	if len(s.violations) == 0 {
 		return true
 	}
-	t.Errorf("%s", s.story())
+	t.Errorf("%s", s.failureReport())
 	return false
 }
 
-// counts is what runs have done.
+// counts holds the statistics of one or more runs.
 type counts struct {
 	mu    sync.Mutex
 	n     map[string]int64
 	order []string
-	// digest is over all that happened, stories are those of failed runs.
+	// digest is a hash of all journals, and reports holds the reports of the failed runs.
 	digest  uint64
-	stories []string
+	reports []string
 }
 
-func (c *counts) inc(what string, by int64) {
+func (c *counts) inc(name string, delta int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.n == nil {
 		c.n = map[string]int64{}
 	}
-	if _, known := c.n[what]; !known {
-		c.order = append(c.order, what)
+	if _, known := c.n[name]; !known {
+		c.order = append(c.order, name)
 	}
-	c.n[what] += by
+	c.n[name] += delta
 }
 
 func (c *counts) add(o *counts) {
@@ -114,7 +114,7 @@ func (c *counts) add(o *counts) {
 	}
 }
 
-// String shows the main counts first and then the faults by kind.
+// String lists the main counts first, followed by the others in alphabetical order.
 func (c *counts) String() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,7 +125,7 @@ func (c *counts) String() string {
 		out += fmt.Sprintf("%d %s, ", c.n[k], k)
 		shown[k] = true
 	}
-	for _, k := range sorted(c.n) {
+	for _, k := range sortedKeys(c.n) {
 		if !shown[k] {
 			out += fmt.Sprintf("%s %d, ", k, c.n[k])
 		}
@@ -133,8 +133,8 @@ func (c *counts) String() string {
 	return out[:max(0, len(out)-2)]
 }
 
-// tell takes down what happened in a run.
-func (c *counts) tell(s *simulation) {
+// record adds the journal of a run to the digest, and its report if the run failed.
+func (c *counts) record(s *simulation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := fnv.New64a()
@@ -142,16 +142,16 @@ func (c *counts) tell(s *simulation) {
 	fmt.Fprint(h, c.digest, s.journal.lines, len(c.n))
 	s.journal.mu.Unlock()
 	c.digest = h.Sum64()
-	if len(s.wrong) > 0 {
-		c.stories = append(c.stories, s.story())
+	if len(s.violations) > 0 {
+		c.reports = append(c.reports, s.failureReport())
 	}
 }
 
-// print is for the program that runs this one.
+// print writes the result in the format that test/sim/replay reads.
 func (c *counts) print() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	data, err := json.Marshal(map[string]any{"totals": c.n, "digest": fmt.Sprintf("%016x", c.digest), "stories": c.stories})
+	data, err := json.Marshal(map[string]any{"totals": c.n, "digest": fmt.Sprintf("%016x", c.digest), "stories": c.reports})
 	if err != nil {
 		panic(err)
 	}

@@ -10,87 +10,87 @@ import (
 )
 
 var (
-	errKilled = errors.New("the controller was killed")
-	errAway   = errors.New("the database does not answer")
+	errKilled      = errors.New("the controller was killed")
+	errUnavailable = errors.New("the database is unavailable")
 )
 
-// gate is one controller's way to the database: it can be slow, hang, fail, or be
-// closed for good when the controller is killed.
-type gate struct {
+// faultyStore is one controller's connection to the database. It can be slow, hang or fail, and is closed
+// permanently when the controller is killed.
+type faultyStore struct {
 	store.Store
-	slow func() time.Duration
+	delay func() time.Duration
 
-	mu     sync.Mutex
-	away   bool
-	killed bool
-	gone   chan struct{}
+	mu          sync.Mutex
+	unavailable bool
+	killed      bool
+	done        chan struct{}
 }
 
-func newGate(s store.Store, slow func() time.Duration) *gate {
-	return &gate{Store: s, slow: slow, gone: make(chan struct{})}
+func newFaultyStore(s store.Store, delay func() time.Duration) *faultyStore {
+	return &faultyStore{Store: s, delay: delay, done: make(chan struct{})}
 }
 
-// kill ends every call, now and later, as the end of the process does.
-func (g *gate) kill() {
+// kill fails all current and future calls, as if the process had exited.
+func (g *faultyStore) kill() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.killed {
 		g.killed = true
-		close(g.gone)
+		close(g.done)
 	}
 }
 
-// setAway lets the database not answer, or answer again.
-func (g *gate) setAway(away bool) {
+// setUnavailable makes the database unavailable, or available again.
+func (g *faultyStore) setUnavailable(unavailable bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.away = away
+	g.unavailable = unavailable
 }
 
-func (g *gate) check() error {
+func (g *faultyStore) check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
 	case g.killed:
 		return errKilled
-	case g.away:
-		return errAway
+	case g.unavailable:
+		return errUnavailable
 	}
 	return nil
 }
 
-func (g *gate) pause() {
-	jostle()
-	if d := g.slow(); d > 0 {
+func (g *faultyStore) pause() {
+	perturbSchedule()
+	if d := g.delay(); d > 0 {
 		select {
 		case <-time.After(d):
-		case <-g.gone:
+		case <-g.done:
 		}
 	}
 }
 
-func (g *gate) Apply(ctx context.Context, l store.Lease, base uint64, changes []store.Change) (uint64, error) {
+func (g *faultyStore) Apply(ctx context.Context, l store.Lease, base uint64, changes []store.Change) (uint64, error) {
 	g.pause()
 	if err := g.check(); err != nil {
 		return 0, err
 	}
 	rev, err := g.Store.Apply(ctx, l, base, changes)
 	g.pause()
-	// A controller that was killed never learns of what it has written.
-	if dead := g.check(); errors.Is(dead, errKilled) {
-		return 0, errors.Join(dead, store.ErrUnknownOutcome)
+	// A killed controller never learns the outcome of its write.
+	if checkErr := g.check(); errors.Is(checkErr, errKilled) {
+		return 0, errors.Join(checkErr, store.ErrUnknownOutcome)
 	}
 	return rev, err
 }
 
-func (g *gate) Load(ctx context.Context) (store.Snapshot, error) {
+func (g *faultyStore) Load(ctx context.Context) (store.Snapshot, error) {
 	if err := g.check(); err != nil {
 		return store.Snapshot{}, err
 	}
 	return g.Store.Load(ctx)
 }
 
-func (g *gate) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+func (g *faultyStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
 	g.pause()
 	if err := g.check(); err != nil {
 		return store.Lease{}, err
@@ -98,7 +98,7 @@ func (g *gate) Lead(ctx context.Context, holder string, now time.Time, ttl time.
 	return g.Store.Lead(ctx, holder, now, ttl)
 }
 
-func (g *gate) Resign(ctx context.Context, l store.Lease) error {
+func (g *faultyStore) Resign(ctx context.Context, l store.Lease) error {
 	if err := g.check(); err != nil {
 		return err
 	}

@@ -10,32 +10,32 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// watcher looks at every revision of every controller.
+// watcher checks every revision that any controller produces.
 type watcher struct {
 	s  *simulation
 	mu sync.Mutex
-	// term counts the controllers; only the newest one may change anything.
+	// term counts the controller starts. Only the newest controller may change anything.
 	term int
 	last *model.World
-	// asked counts the commands by the controller that they went to, until they are
-	// answered. One without an answer may be carried out as long as its controller runs.
-	asked map[int]int
-	// doomed are the volumes whose deletion was ordered at some time.
+	// pending counts the unanswered requests by controller term. A request without a response may still be
+	// carried out for as long as its controller runs.
+	pending map[int]int
+	// doomed holds the UUIDs of the volumes whose deletion was ever requested.
 	doomed map[string]bool
-	// lost are the volumes that were forgotten with their node.
+	// lost holds the UUIDs of the volumes that were removed from the state together with their node.
 	lost map[string]bool
 }
 
 func newWatcher(s *simulation) *watcher {
-	return &watcher{s: s, asked: map[int]int{}, doomed: map[string]bool{}, lost: map[string]bool{}}
+	return &watcher{s: s, pending: map[int]int{}, doomed: map[string]bool{}, lost: map[string]bool{}}
 }
 
-// started is called with every new controller before it runs.
+// started is called with each new controller before it runs.
 func (w *watcher) started(c *ctrlserver.Controller) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := c.Engine().World()
-	w.s.journal.note("a controller starts at revision %d, epoch %d", now.Rev, c.Engine().Epoch())
+	w.s.journal.logf("a controller starts at revision %d, epoch %d", now.Rev, c.Engine().Epoch())
 	if bad := c.Engine().BadRecords(); len(bad) > 0 {
 		w.s.fail("stored objects cannot be read: %v", bad)
 	}
@@ -43,24 +43,24 @@ func (w *watcher) started(c *ctrlserver.Controller) {
 	if w.last != nil {
 		switch {
 		case now.Rev < w.last.Rev:
-			w.s.fail("revision %d was seen, after the restart it is %d", w.last.Rev, now.Rev)
-		case now.Rev == w.last.Rev && durable(now) != durable(w.last):
-			w.s.fail("revision %d is another one after the restart:\n%s\n%s", now.Rev, durable(w.last), durable(now))
+			w.s.fail("revision went back from %d to %d across a restart", w.last.Rev, now.Rev)
+		case now.Rev == w.last.Rev && dumpDurable(now) != dumpDurable(w.last):
+			w.s.fail("revision %d has different contents after the restart:\n%s\n%s", now.Rev, dumpDurable(w.last), dumpDurable(now))
 		}
-		w.step(w.last, now, true)
+		w.checkTransition(w.last, now, true)
 	}
 	w.term++
 	term := w.term
 	w.last = now
-	c.Engine().Listen(func(_, now *model.World, t model.Touched) { w.notice(term, now, t) })
+	c.Engine().Listen(func(_, now *model.World, t model.Touched) { w.onChange(term, now, t) })
 }
 
-func (w *watcher) notice(term int, now *model.World, t model.Touched) {
+func (w *watcher) onChange(term int, now *model.World, t model.Touched) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if term != w.term {
 		if now.Rev > w.last.Rev {
-			w.s.fail("a controller that was replaced has made revision %d", now.Rev)
+			w.s.fail("a controller that was replaced created revision %d", now.Rev)
 		}
 		return
 	}
@@ -70,46 +70,47 @@ func (w *watcher) notice(term int, now *model.World, t model.Touched) {
 	w.s.recount(now)
 	if w.s.replicated && now.Rev != w.last.Rev {
 		w.s.checkNumbers(now)
-		if w.asked[term] == 0 {
+		if w.pending[term] == 0 {
 			w.s.checkGrowth(w.last, now)
 		}
 	}
-	w.step(w.last, now, t.All)
+	w.checkTransition(w.last, now, t.All)
 	w.last = now
 }
 
-// asks notes a command to the present controller; what it gives back notes the answer.
-func (w *watcher) asks() (answered func()) {
+// beginRequest records a request to the current controller. The caller calls the returned function when the
+// response arrives.
+func (w *watcher) beginRequest() (responded func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	term := w.term
-	w.asked[term]++
+	w.pending[term]++
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.asked[term]--
+		w.pending[term]--
 	}
 }
 
-// step checks what has gone from one world to the next; several changes may lie
-// between them when coarse.
-func (w *watcher) step(old, now *model.World, coarse bool) {
+// checkTransition checks the difference between two consecutive Worlds. If coarse is set, several changes may
+// lie between them.
+func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 	for r := range old.Resources.All {
-		node, there := now.Nodes.Get(r.Node)
-		was, _ := old.Nodes.Get(r.Node)
-		forgotten := !there || was != nil && was.UUID != node.UUID
+		node, exists := now.Nodes.Get(r.Node)
+		oldNode, _ := old.Nodes.Get(r.Node)
+		nodeRemoved := !exists || oldNode != nil && oldNode.UUID != node.UUID
 		next, ok := now.Resources.Get(r.Definition, r.Node)
 		if ok && next.UUID != r.UUID {
 			ok = false
 		}
 		for _, v := range r.Volumes {
 			if ok {
-				if _, still := next.Volume(v.Number); still {
+				if _, exists := next.Volume(v.Number); exists {
 					continue
 				}
 			}
 			switch {
-			case forgotten:
+			case nodeRemoved:
 				w.lost[v.UUID] = true
 			case !w.doomed[v.UUID] && !coarse:
 				w.s.fail("volume %d of %s on %s has vanished from the state without a deletion", v.Number, r.Definition, r.Node)
@@ -123,7 +124,7 @@ func (w *watcher) step(old, now *model.World, coarse bool) {
 			continue
 		}
 		if _, ok := now.Nodes.Get(r.Node); !ok {
-			w.s.fail("replica of %s is on node %s, which is not there", r.Definition, r.Node)
+			w.s.fail("replica of %s is on node %s, which does not exist", r.Definition, r.Node)
 		}
 		for _, v := range r.Volumes {
 			vd, ok := d.Volume(v.Number)
@@ -134,12 +135,13 @@ func (w *watcher) step(old, now *model.World, coarse bool) {
 				w.doomed[v.UUID] = true
 			}
 			if _, ok := now.Pools.Get(r.Node, v.Pool); !ok {
-				w.s.fail("volume %d of %s on %s is in pool %s, which is not there", v.Number, r.Definition, r.Node, v.Pool)
+				w.s.fail("volume %d of %s on %s is in pool %s, which does not exist", v.Number, r.Definition, r.Node, v.Pool)
 			}
 		}
-		if st, ok := now.ResourceStatus.Get(r.Definition, r.Node); ok && r.Deleting == nil &&
-			st.Progress == model.ProgressDeleted && st.Fingerprint == desired.Resource(now, r).Fingerprint {
-			w.s.fail("replica of %s on %s is reported gone, but it is wanted", r.Definition, r.Node)
+		st, hasStatus := now.ResourceStatus.Get(r.Definition, r.Node)
+		reportedDeleted := hasStatus && st.Progress == model.ProgressDeleted
+		if reportedDeleted && r.Deleting == nil && st.Fingerprint == desired.Resource(now, r).Fingerprint {
+			w.s.fail("replica of %s on %s is reported as deleted, but should exist", r.Definition, r.Node)
 		}
 	}
 }
@@ -150,7 +152,7 @@ func (w *watcher) isDoomed(uuid string) bool {
 	return w.doomed[uuid] || w.lost[uuid]
 }
 
-// world is the newest state that was seen, also while no controller runs.
+// world returns the newest state that was observed, even while no controller is running.
 func (w *watcher) world() *model.World {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -163,8 +165,8 @@ func (w *watcher) isLost(uuid string) bool {
 	return w.lost[uuid]
 }
 
-// durable writes out the durable half of a world.
-func durable(w *model.World) string {
+// dumpDurable serializes the persistent part of a World.
+func dumpDurable(w *model.World) string {
 	var b strings.Builder
 	enc := json.NewEncoder(&b)
 	dump(enc, w.Controllers)
@@ -186,9 +188,9 @@ func dump[T any](enc *json.Encoder, t model.Table[T]) {
 	}
 }
 
-// recount compares the tallies and indexes of a world with a count from scratch.
+// recount compares the tallies and indexes of a World with values that are computed from scratch.
 func (s *simulation) recount(w *model.World) {
-	count, on, in := map[string]int{}, map[string]int{}, map[string]int{}
+	count, indexed, inPool := map[string]int{}, map[string]int{}, map[string]int{}
 	tallies := map[string]model.Reservation{}
 	for r := range w.Resources.All {
 		n := model.Key(r.Node)
@@ -215,16 +217,16 @@ func (s *simulation) recount(w *model.World) {
 			tallies[k] = t
 		}
 		for k := range pools {
-			in[k]++
+			inPool[k]++
 		}
 	}
 	for n := range w.Nodes.All {
 		for range w.ResourcesOn(n.Name) {
-			on[model.Key(n.Name)]++
+			indexed[model.Key(n.Name)]++
 		}
 		k := model.Key(n.Name)
-		if got := w.ResourceCount(n.Name); got != count[k] || on[k] != count[k] {
-			s.fail("revision %d: node %s holds %d replicas; counted %d, indexed %d", w.Rev, n.Name, count[k], got, on[k])
+		if got := w.ResourceCount(n.Name); got != count[k] || indexed[k] != count[k] {
+			s.fail("revision %d: node %s holds %d replicas; counted %d, indexed %d", w.Rev, n.Name, count[k], got, indexed[k])
 		}
 	}
 	for p := range w.Pools.All {
@@ -232,8 +234,8 @@ func (s *simulation) recount(w *model.World) {
 		for range w.ResourcesIn(p.Node, p.Name) {
 			n++
 		}
-		if got := w.PoolReservation(p.Node, p.Name); got != tallies[k] || n != in[k] {
-			s.fail("revision %d: pool %s/%s: tally %+v, want %+v; %d replicas, want %d", w.Rev, p.Node, p.Name, got, tallies[k], n, in[k])
+		if got := w.PoolReservation(p.Node, p.Name); got != tallies[k] || n != inPool[k] {
+			s.fail("revision %d: pool %s/%s: tally %+v, want %+v; %d replicas, want %d", w.Rev, p.Node, p.Name, got, tallies[k], n, inPool[k])
 		}
 	}
 	groups := map[string]int{}

@@ -14,89 +14,89 @@ import (
 
 var errLost = errors.New("the connection was reset")
 
-// trouble is what happens to messages: the chance of each kind.
-type trouble struct {
-	request, reply, twice, late, again, silence float64
+// linkFaults holds the probability of each kind of message fault.
+type linkFaults struct {
+	dropRequest, dropReply, duplicate, delay, replay, breakStream float64
 }
 
-// wires are all connections of a run; they also check that satellites keep off
-// controllers that were deposed.
-type wires struct {
-	s    *simulation
-	dice *dice
+// faultyLinks manages all controller-satellite connections of a run. It also checks that satellites reject
+// deposed controllers.
+type faultyLinks struct {
+	s   *simulation
+	rnd *lockedRand
 
-	mu      sync.Mutex
-	trouble trouble
-	// led is the highest epoch by run of a satellite.
-	led map[string]uint64
-	// past holds sets that were sent before, by node, to be sent again.
+	mu     sync.Mutex
+	faults linkFaults
+	// maxEpoch holds the highest epoch that each satellite session has accepted.
+	maxEpoch map[string]uint64
+	// past holds earlier instruction sets by node, so that they can be delivered again.
 	past map[string][]func()
 }
 
-func newWires(s *simulation, d *dice) *wires {
-	return &wires{s: s, dice: d, led: map[string]uint64{}, past: map[string][]func(){}}
+func newFaultyLinks(s *simulation, d *lockedRand) *faultyLinks {
+	return &faultyLinks{s: s, rnd: d, maxEpoch: map[string]uint64{}, past: map[string][]func(){}}
 }
 
-func (w *wires) set(t trouble) {
+func (w *faultyLinks) setFaults(t linkFaults) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.trouble = t
+	w.faults = t
 }
 
-func (w *wires) now() trouble {
+func (w *faultyLinks) currentFaults() linkFaults {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.trouble
+	return w.faults
 }
 
-// forget drops the messages to a satellite that was restarted.
-func (w *wires) forget(node string) {
+// forget drops the stored messages for a satellite that was restarted.
+func (w *faultyLinks) forget(node string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.past, node)
 }
 
-func (w *wires) wrap(n *cluster.Node, p link.Peer) link.Peer {
-	return &noisy{Peer: p, w: w, node: n.Name}
+func (w *faultyLinks) wrap(n *cluster.Node, p link.Peer) link.Peer {
+	return &faultyPeer{Peer: p, w: w, node: n.Name}
 }
 
-// noisy is one connection.
-type noisy struct {
+// faultyPeer is a single connection that injects message faults.
+type faultyPeer struct {
 	link.Peer
-	w       *wires
+	w       *faultyLinks
 	node    string
 	session string
 }
 
-func (n *noisy) before(ctx context.Context, what string) error {
-	jostle()
-	t := n.w.now()
-	if n.w.dice.hit(t.late) {
+func (n *faultyPeer) before(ctx context.Context, message string) error {
+	perturbSchedule()
+	t := n.w.currentFaults()
+	if n.w.rnd.chance(t.delay) {
 		n.w.s.counts.inc("late messages", 1)
 		select {
-		case <-time.After(n.w.dice.upTo(3 * time.Second)):
+		case <-time.After(n.w.rnd.upTo(3 * time.Second)):
 		case <-ctx.Done():
 		}
 	}
-	if n.w.dice.hit(t.request) {
+	if n.w.rnd.chance(t.dropRequest) {
 		n.w.s.counts.inc("lost requests", 1)
-		n.w.s.journal.note("link: %s to %s is lost", what, n.node)
+		n.w.s.journal.logf("link: %s to %s is lost", message, n.node)
 		return errLost
 	}
 	return nil
 }
 
-func (n *noisy) after(what string, err error) error {
-	jostle()
-	if err == nil && n.w.dice.hit(n.w.now().reply) {
+func (n *faultyPeer) after(message string, err error) error {
+	perturbSchedule()
+	if err == nil && n.w.rnd.chance(n.w.currentFaults().dropReply) {
 		n.w.s.counts.inc("lost replies", 1)
-		n.w.s.journal.note("link: the reply to %s from %s is lost", what, n.node)
+		n.w.s.journal.logf("link: the reply to %s from %s is lost", message, n.node)
 		return errLost
 	}
 	return err
 }
 
-func (n *noisy) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
+func (n *faultyPeer) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
 	if err := n.before(ctx, "hello"); err != nil {
 		return wire.Welcome{}, err
 	}
@@ -108,43 +108,43 @@ func (n *noisy) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error) {
 	return w, n.after("hello", err)
 }
 
-func (n *noisy) Apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
+func (n *faultyPeer) Apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
 	if err := n.before(ctx, "set"); err != nil {
 		return wire.Applied{}, err
 	}
 	a, err := n.apply(ctx, set)
-	if n.w.dice.hit(n.w.now().twice) {
+	if n.w.rnd.chance(n.w.currentFaults().duplicate) {
 		n.w.s.counts.inc("repeated messages", 1)
 		_, _ = n.apply(ctx, set)
 	}
-	if n.w.dice.hit(max(n.w.now().again, .2)) {
-		n.w.keep(n, set)
+	if n.w.rnd.chance(max(n.w.currentFaults().replay, .2)) {
+		n.w.saveForReplay(n, set)
 	}
 	return a, n.after("set", err)
 }
 
-func (n *noisy) Ping(ctx context.Context, f wire.Fence) error {
+func (n *faultyPeer) Ping(ctx context.Context, f wire.Fence) error {
 	if err := n.before(ctx, "ping"); err != nil {
 		return err
 	}
 	return n.after("ping", n.Peer.Ping(ctx, f))
 }
 
-func (n *noisy) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report)) error {
+func (n *faultyPeer) Watch(ctx context.Context, f wire.Fence, report func(wire.Report)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	err := n.Peer.Watch(ctx, f, func(r wire.Report) {
-		jostle()
+		perturbSchedule()
 		if context.Cause(ctx) != nil {
 			return
 		}
-		if n.w.dice.hit(n.w.now().silence) {
+		if n.w.rnd.chance(n.w.currentFaults().breakStream) {
 			n.w.s.counts.inc("broken streams", 1)
-			n.w.s.journal.note("link: the reports of %s break off", n.node)
+			n.w.s.journal.logf("link: the report stream of %s is broken", n.node)
 			cancel(errLost)
 			return
 		}
-		tell(r)
+		report(r)
 	})
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -152,40 +152,40 @@ func (n *noisy) Watch(ctx context.Context, f wire.Fence, tell func(wire.Report))
 	return err
 }
 
-// admitted notes that a satellite lets a controller in.
-func (w *wires) admitted(session string, f wire.Fence) {
+// admitted records that a satellite has accepted a controller.
+func (w *faultyLinks) admitted(session string, f wire.Fence) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.led[session] = max(w.led[session], f.Epoch)
+	w.maxEpoch[session] = max(w.maxEpoch[session], f.Epoch)
 }
 
-// apply delivers a set and checks that it is not taken from a controller of the past.
-func (n *noisy) apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
+// apply delivers an instruction set and checks that it is not accepted if it comes from a deposed controller.
+func (n *faultyPeer) apply(ctx context.Context, set wire.Set) (wire.Applied, error) {
 	n.w.mu.Lock()
-	led := n.w.led[n.session]
+	maxEpoch := n.w.maxEpoch[n.session]
 	n.w.mu.Unlock()
 	a, err := n.Peer.Apply(ctx, set)
-	if err == nil && set.Fence.Epoch < led {
-		n.w.s.fail("satellite %s took a set of epoch %d after epoch %d had begun", n.session, set.Fence.Epoch, led)
+	if err == nil && set.Fence.Epoch < maxEpoch {
+		n.w.s.fail("satellite %s accepted a set of epoch %d after epoch %d had started", n.session, set.Fence.Epoch, maxEpoch)
 	}
 	return a, err
 }
 
-// keep takes a set along that the network delivers again much later.
-func (w *wires) keep(n *noisy, set wire.Set) {
+// saveForReplay stores an instruction set so that the network can deliver it again much later.
+func (w *faultyLinks) saveForReplay(n *faultyPeer, set wire.Set) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.past[n.node] = append(w.past[n.node], func() {
 		_, err := n.apply(context.Background(), set)
-		w.s.journal.note("link: set %d→%d (full %v) arrives at %s again: %v", set.Base, set.Number, set.Full, n.node, outcome(err))
+		w.s.journal.logf("link: set %d→%d (full %v) arrives at %s again: %v", set.Base, set.Number, set.Full, n.node, outcome(err))
 	})
 }
 
-// replay delivers one kept set of a node.
-func (w *wires) replay(pick func(n int) int) {
+// replay delivers one randomly chosen stored set.
+func (w *faultyLinks) replay(pick func(n int) int) {
 	w.mu.Lock()
 	var send func()
-	names := sorted(w.past)
+	names := sortedKeys(w.past)
 	if len(names) > 0 {
 		past := w.past[names[pick(len(names))]]
 		send = past[pick(len(past))]
@@ -199,7 +199,7 @@ func (w *wires) replay(pick func(n int) int) {
 
 func outcome(err error) string {
 	if err == nil {
-		return "taken"
+		return "accepted"
 	}
-	return fmt.Sprintf("refused: %v", err)
+	return fmt.Sprintf("rejected: %v", err)
 }

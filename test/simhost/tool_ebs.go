@@ -83,7 +83,7 @@ func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
 		return ok("EC2 i-0123456789abcdef0\n")
 	}
 	if !json.Valid(c.Stdin) {
-		return fail(1, "read from the standard input how the service is reached: EOF")
+		return fail(1, "cannot read the endpoint and credentials from standard input: EOF")
 	}
 	if c.Argv[2] == "list" {
 		return e.list(flags["--pool"])
@@ -110,7 +110,7 @@ func (e *EBS) command(m *Machine, c hostio.Cmd) hostio.Result {
 		return ok("")
 	}
 	if v.UUID != uuid {
-		return fail(1, "the volume %s has the name %s/%s and another identity", v.ID, pool, name)
+		return fail(1, "volume %s has the name %s/%s but a different UUID", v.ID, pool, name)
 	}
 	return e.change(c.Argv[2], index, gib)
 }
@@ -127,7 +127,7 @@ func (e *EBS) change(verb string, index int, gib int64) hostio.Result {
 		}
 	case "delete":
 		if d := e.m.findDevice(v.Path); d != nil && d.isOpen() {
-			return fail(1, "something uses %s", v.Path)
+			return fail(1, "%s is in use", v.Path)
 		}
 		e.detach(v)
 		e.volumes = append(e.volumes[:index:index], e.volumes[index+1:]...)

@@ -13,9 +13,9 @@ import (
 
 // backup is the model of a backup. It outlives its resource.
 type backup struct {
-	id   string
-	like resource
-	want *expectation
+	id       string
+	template resource
+	want     *expectation
 }
 
 // backUp creates a full or incremental backup, and restores the oldest one if there are too many.
@@ -23,15 +23,15 @@ func (w *worker) backUp(ctx context.Context, res *resource) error {
 	if err := w.makeRoom(ctx, res); err != nil {
 		return err
 	}
-	// The first attempt leaves the choice of the disk to the cluster. It may refuse, but must not
-	// choose a disk without the data.
+	// The first attempt lets the cluster choose the replica. It may reject the request, but must not choose a
+	// replica without the data.
 	node := ""
 	err := w.do(ctx, "backup", res.name, func(request requester) error {
 		s := &snapshot{name: w.newName("b"), want: exactly(res.data)}
-		order := v1.BackupCreate{RscName: res.name, SnapName: s.name, NodeName: node, Incremental: new(w.random.IntN(4) > 0)}
+		req := v1.BackupCreate{RscName: res.name, SnapName: s.name, NodeName: node, Incremental: new(w.random.IntN(4) > 0)}
 		node = res.home
 		refused := request(func(ctx context.Context, wait client.Option) error {
-			return errorOf(w.API.Backups.Create(ctx, Remote, order, wait))
+			return errorOf(w.API.Backups.Create(ctx, Remote, req, wait))
 		})
 		if refused == nil {
 			if err := w.overwrite(ctx, res); err != nil {
@@ -47,7 +47,7 @@ func (w *worker) backUp(ctx context.Context, res *resource) error {
 		}
 		switch {
 		case listed.Success:
-			w.backups = append(w.backups, &backup{listed.ID, w.like(res), s.want})
+			w.backups = append(w.backups, &backup{listed.ID, w.template(res), s.want})
 			return nil
 		case refused != nil:
 			return refused
@@ -89,14 +89,14 @@ func (w *worker) awaitBackup(ctx context.Context, res *resource, snapshot string
 func (w *worker) retireBackup(ctx context.Context) error {
 	b := w.backups[0]
 	w.backups = w.backups[1:]
-	restored, err := w.derive(ctx, "restore backup", b.id, b.like, b.want,
+	restored, err := w.derive(ctx, "restore backup", b.id, b.template, b.want,
 		func(ctx context.Context, to *resource, wait client.Option) error {
 			node := pick(w.random, w.Nodes)
 			if !w.Replicated {
 				to.home = node
 			}
-			order := v1.BackupRestore{LastBackup: b.id, TargetRscName: to.name, NodeName: node, DstRscGrp: groupName(to.disks)}
-			if _, err := w.API.Backups.Restore(ctx, Remote, order, wait); err != nil {
+			req := v1.BackupRestore{LastBackup: b.id, TargetRscName: to.name, NodeName: node, DstRscGrp: groupName(to.disks)}
+			if _, err := w.API.Backups.Restore(ctx, Remote, req, wait); err != nil {
 				return err
 			}
 			return w.awaitRestore(ctx, b, to)

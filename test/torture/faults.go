@@ -21,8 +21,8 @@ const (
 	longFault = 15 * time.Second
 )
 
-// injector injects one fault at a time. An evacuation takes its turn like a fault, because it
-// concerns the resources of all workers.
+// injector injects one fault at a time. An evacuation is scheduled like a fault, because it affects the
+// resources of all workers.
 type injector struct {
 	*run
 	random *rand.Rand
@@ -43,8 +43,8 @@ func newInjector(r *run, random *rand.Rand) *injector {
 	return in
 }
 
-// disturb injects faults until a time, with pauses in which retried operations can succeed.
-func (in *injector) disturb(ctx context.Context, end time.Time) error {
+// injectUntil injects faults until end, with pauses in which retried operations can succeed.
+func (in *injector) injectUntil(ctx context.Context, end time.Time) error {
 	all := append(slices.Clone(in.Faults), Fault{Name: "evacuation", Nodes: in.Nodes, Inject: in.evacuate})
 	in.interrupted.Store(false)
 	for {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// violation is a broken promise of the cluster. Unlike other errors, it is never retried.
+// violation is a broken guarantee of the cluster. Unlike other errors, it is never retried.
 type violation struct{ error }
 
 func violated(format string, args ...any) error { return violation{fmt.Errorf(format, args...)} }
@@ -29,7 +29,7 @@ func (r *run) await(ctx context.Context, what string, check func(context.Context
 			last = err
 		}
 		if sleep(ctx, r.interval()) != nil {
-			return violated("%s: not within %s: %w", what, r.Timeout, last)
+			return violated("%s: timed out after %s: %w", what, r.Timeout, last)
 		}
 	}
 }

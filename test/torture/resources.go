@@ -15,8 +15,8 @@ import (
 func (w *worker) create(ctx context.Context) error {
 	numbers := pick(w.random, [][]int32{{0}, {0}, {0, 1}, {1, 2}})
 	blank := content{}.grown([]int{4 * blocksPerMiB, 2 * blocksPerMiB}[:len(numbers)])
-	like := resource{disks: pick(w.random, w.diskCounts()), numbers: numbers}
-	res, err := w.derive(ctx, "create", "", like, exactly(blank), w.spawn)
+	template := resource{disks: pick(w.random, w.diskCounts()), numbers: numbers}
+	res, err := w.derive(ctx, "create", "", template, exactly(blank), w.spawn)
 	if err != nil {
 		return err
 	}
@@ -75,11 +75,11 @@ func (w *worker) chooseHome(ctx context.Context, res *resource) error {
 
 // derive runs an operation that creates a resource, and verifies its content. What a failed attempt
 // has created is deleted. The resource is nil if the operation is not applicable.
-func (w *worker) derive(ctx context.Context, kind, source string, like resource, want *expectation,
+func (w *worker) derive(ctx context.Context, kind, source string, template resource, want *expectation,
 	create func(context.Context, *resource, client.Option) error) (*resource, error) {
 	var created *resource
 	err := w.do(ctx, kind, source, func(request requester) error {
-		res := &resource{name: w.newName("r"), disks: like.disks, numbers: like.numbers, home: like.home, data: want.candidates[0]}
+		res := &resource{name: w.newName("r"), disks: template.disks, numbers: template.numbers, home: template.home, data: want.candidates[0]}
 		err := request(func(ctx context.Context, wait client.Option) error { return create(ctx, res, wait) })
 		if err == nil {
 			w.logf("worker %d: %s %s is %s", w.id, kind, source, res.name)
@@ -163,15 +163,16 @@ func (w *worker) remove(ctx context.Context, name string) error {
 			return err
 		}
 		return w.await(ctx, "the deletion of "+name, func(ctx context.Context) error {
-			return gone(errorOf(w.API.ResourceDefinitions.Get(ctx, name)))
+			return expectNotFound(errorOf(w.API.ResourceDefinitions.Get(ctx, name)))
 		})
 	})
 }
 
 var errStillExists = errors.New("it still exists")
 
-// gone turns the result of reading an object into an error unless the object does not exist.
-func gone(err error) error {
+// expectNotFound converts the result of reading an object to nil if the object does not exist, and to an
+// error otherwise.
+func expectNotFound(err error) error {
 	if client.IsNotFound(err) {
 		return nil
 	}

@@ -19,7 +19,7 @@ import (
 // Options are the parameters of a run.
 type Options struct {
 	Seed uint64
-	// Duration is how long operations are started. The final verification comes on top.
+	// Duration is how long new operations are started. It does not include the final verification.
 	Duration time.Duration
 	// Round is the time between two checkpoints, at which the cluster must settle.
 	Round   time.Duration
@@ -107,7 +107,7 @@ func (r *run) createGroups(ctx context.Context) error {
 	return nil
 }
 
-// round runs the workers and the faults until a time, and then lets them finish what they began.
+// round runs the workers and the faults until end, and then waits for the operations in progress.
 func (r *run) round(ctx context.Context, end time.Time) error {
 	all, ctx := errgroup.WithContext(ctx)
 	monitoring, stopMonitor := context.WithCancel(ctx)
@@ -116,7 +116,7 @@ func (r *run) round(ctx context.Context, end time.Time) error {
 		busy.Add(1)
 		all.Go(func() error { defer busy.Done(); return f() })
 	}
-	start(func() error { return r.faults.disturb(ctx, end) })
+	start(func() error { return r.faults.injectUntil(ctx, end) })
 	for _, w := range r.workers {
 		start(func() error { return w.work(ctx, end) })
 	}
@@ -127,8 +127,8 @@ func (r *run) round(ctx context.Context, end time.Time) error {
 	return all.Wait()
 }
 
-// reconfigure changes a harmless setting again and again. Each change makes the satellites rescan
-// and reconcile everything in the middle of other work, which they otherwise do only once a minute.
+// reconfigure changes a harmless setting repeatedly. Each change makes the satellites rescan and reconcile
+// everything in the middle of other work, which they otherwise do only once a minute.
 func (r *run) reconfigure(ctx context.Context) {
 	for i := 0; sleep(ctx, r.opts.Reconfigure) == nil; i++ {
 		props := map[string]string{"StorDriver/WaitTimeoutAfterCreate": fmt.Sprint(5000 + i)}

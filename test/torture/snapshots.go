@@ -23,7 +23,7 @@ func (w *worker) snapshot(ctx context.Context, res *resource) error {
 	underLoad := w.random.IntN(2) == 0
 	return w.do(ctx, "snapshot", res.name, func(request requester) error {
 		s := &snapshot{name: w.newName("s"), want: exactly(res.data)}
-		order := v1.Snapshot{Name: s.name, Nodes: w.snapshotNodes(ctx, res)}
+		req := v1.Snapshot{Name: s.name, Nodes: w.snapshotNodes(ctx, res)}
 		written := make(chan error, 1)
 		if underLoad {
 			load, choice := w.newWrite(res, slowBlocks), w.random.Int()
@@ -33,7 +33,7 @@ func (w *worker) snapshot(ctx context.Context, res *resource) error {
 			written <- nil
 		}
 		refused := request(func(ctx context.Context, wait client.Option) error {
-			return errorOf(w.API.Snapshots.Create(ctx, res.name, order, wait))
+			return errorOf(w.API.Snapshots.Create(ctx, res.name, req, wait))
 		})
 		if err := <-written; err != nil {
 			return err
@@ -72,7 +72,7 @@ func (w *worker) record(ctx context.Context, res *resource, s *snapshot) (exists
 	err = w.await(ctx, "the outcome of snapshot "+s.name, func(ctx context.Context) error {
 		got, err := w.API.Snapshots.Get(ctx, res.name, s.name)
 		if exists = err == nil; !exists {
-			return gone(err)
+			return expectNotFound(err)
 		}
 		if !slices.Equal(got.Flags, []string{"SUCCESSFUL"}) {
 			return fmt.Errorf("it has the flags %v", got.Flags)
@@ -125,7 +125,7 @@ func (w *worker) removeSnapshot(ctx context.Context, resource, name string) erro
 			return err
 		}
 		return w.await(ctx, "the deletion of snapshot "+name, func(ctx context.Context) error {
-			return gone(errorOf(w.API.Snapshots.Get(ctx, resource, name)))
+			return expectNotFound(errorOf(w.API.Snapshots.Get(ctx, resource, name)))
 		})
 	})
 }
@@ -143,25 +143,25 @@ func (w *worker) restore(ctx context.Context, res *resource) error {
 }
 
 func (w *worker) restoreSnapshot(ctx context.Context, res *resource, s *snapshot) (*resource, error) {
-	return w.derive(ctx, "restore snapshot", res.name+"/"+s.name, w.like(res), s.want,
+	return w.derive(ctx, "restore snapshot", res.name+"/"+s.name, w.template(res), s.want,
 		func(ctx context.Context, to *resource, wait client.Option) error {
 			if err := w.define(ctx, to); err != nil {
 				return err
 			}
-			order := v1.SnapshotRestore{ToResource: to.name}
-			if _, err := w.API.Snapshots.RestoreVolumeDefinition(ctx, res.name, s.name, order); err != nil {
+			req := v1.SnapshotRestore{ToResource: to.name}
+			if _, err := w.API.Snapshots.RestoreVolumeDefinition(ctx, res.name, s.name, req); err != nil {
 				return err
 			}
 			if res.home != "" {
-				order.Nodes = []string{res.home}
+				req.Nodes = []string{res.home}
 			}
-			return errorOf(w.API.Snapshots.RestoreResource(ctx, res.name, s.name, order, wait))
+			return errorOf(w.API.Snapshots.RestoreResource(ctx, res.name, s.name, req, wait))
 		})
 }
 
-// like describes a resource that is derived from another one. Only the home disk of an unreplicated
+// template returns the model for a resource that is derived from res. Only the home disk of an unreplicated
 // resource is used.
-func (w *worker) like(res *resource) resource {
+func (w *worker) template(res *resource) resource {
 	if w.Replicated {
 		return *res
 	}
@@ -169,11 +169,11 @@ func (w *worker) like(res *resource) resource {
 }
 
 func (w *worker) clone(ctx context.Context, res *resource) error {
-	like := w.like(res)
+	like := w.template(res)
 	clone, err := w.derive(ctx, "clone", res.name, like, exactly(res.data),
 		func(ctx context.Context, to *resource, wait client.Option) error {
-			order := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(like.disks), Node: res.home}
-			return errorOf(w.API.ResourceDefinitions.Clone(ctx, res.name, order, wait))
+			req := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(like.disks), Node: res.home}
+			return errorOf(w.API.ResourceDefinitions.Clone(ctx, res.name, req, wait))
 		})
 	if err != nil {
 		return err
@@ -212,8 +212,8 @@ func (w *worker) rollBack(ctx context.Context, res *resource) error {
 		}); err != nil {
 			return err
 		}
-		either := &expectation{append([]content{previous}, s.want.candidates...)}
-		if err := w.verify(ctx, res, either); err != nil {
+		oldOrNew := &expectation{append([]content{previous}, s.want.candidates...)}
+		if err := w.verify(ctx, res, oldOrNew); err != nil {
 			return err
 		}
 		shownAsFailed, err := w.acknowledgeFailedRollback(ctx, res)

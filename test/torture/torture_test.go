@@ -18,14 +18,14 @@ var (
 
 func TestFilePools(t *testing.T) {
 	if *duration == "" {
-		t.Skip("this test needs the machine for itself; run it with 'make torture'")
+		t.Skip("this test needs an otherwise idle host; run it with 'make torture'")
 	}
 	length, err := time.ParseDuration(*duration)
 	if err != nil || length <= 0 {
-		t.Fatalf("DURATION is %q; give a positive number with a unit, such as 90s or 30m", *duration)
+		t.Fatalf("invalid DURATION %q: use a positive number with a unit, such as 90s or 30m", *duration)
 	}
 	if *store != "etcd" && *store != "sqlite" {
-		t.Fatalf("STORE is %q; give etcd or sqlite", *store)
+		t.Fatalf("invalid STORE %q: use etcd or sqlite", *store)
 	}
 	bed, logs := startHost(t, *binaries, *store)
 	file, err := os.Create(filepath.Join(logs, "torture.log"))

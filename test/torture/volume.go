@@ -118,9 +118,9 @@ func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, err
 
 func kib(blocks int) int64 { return int64(blocks) * blockBytes / 1024 }
 
-// open returns the start of a script that holds a volume open for writing, as an application does.
-// DRBD then promotes the node, so the script never reads an isolated replica's stale data. A loop
-// device is used only if it belongs to the volume: it could be another program's.
+// open returns the start of a script that holds a volume open for writing, as an application does. DRBD then
+// promotes the node, so the script never reads an isolated replica's stale data. The script checks that a
+// loop device belongs to the volume, because another process could have reused it.
 func open(res *resource, d device, volume int) string {
 	path := d.paths[volume]
 	script := "test -b " + path + "\n"

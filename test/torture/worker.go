@@ -18,7 +18,7 @@ const (
 	maxBlocks    = 12 * blocksPerMiB
 )
 
-// worker runs one operation after the other on resources of its own, so that it knows their content.
+// worker runs operations sequentially on its own resources, so that it always knows their content.
 type worker struct {
 	*run
 	id        int

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Has programs of an older version and of this one work together, on simulated nodes:
-#   run.sh [REVISION]   the older one; without it the last tag
-# Each controller makes, grows and replicates volumes with the other version's satellites. Then the
-# older one's cluster goes on under the new controller, and its satellites are replaced as well.
+# Tests this version together with an older one, on simulated nodes:
+#   run.sh [REVISION]   the older version; the default is the last tag
+# Each controller creates, resizes and replicates volumes with the other version's satellites. Then
+# the older cluster is upgraded: first its controller, then its satellites.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 from=${1:-$(git describe --tags --abbrev=0 2>/dev/null || true)}
@@ -13,27 +13,27 @@ export HOLDFAST_DEMO_DIR=$work/cluster HOLDFAST_DEMO_PORT=${HOLDFAST_DEMO_PORT:-
 clean() { test/demo/demo.sh down >/dev/null 2>&1 || true; git worktree remove --force "$work/src" 2>/dev/null || true; rm -rf "$work"; }
 trap clean EXIT
 
-programs() { # source, where to
+build_binaries() { # source directory, output directory
   mkdir -p "$2"
   (cd "$1" && CGO_ENABLED=0 $GO build -trimpath -o "$2/" ./cmd/holdfast ./cmd/holdfast-controller ./cmd/holdfast-satellite && CGO_ENABLED=0 $GO build -trimpath -o "$2/holdfast-simnodes" ./test/demo/simnodes)
 }
 git worktree add --detach "$work/src" "$from" >/dev/null
-programs "$work/src" "$work/old"
-programs . "$work/new"
+build_binaries "$work/src" "$work/old"
+build_binaries . "$work/new"
 
 mix() { # controller's version, satellites' version
   mkdir -p "$work/$1-$2"
   cp "$work/$1/holdfast-controller" "$work/$1/holdfast" "$work/$2/holdfast-satellite" "$work/$2/holdfast-simnodes" "$work/$1-$2/"
 }
 cli() { LS_BEARER_TOKEN_FILE=$HOLDFAST_DEMO_DIR/auth.json "$work/new/holdfast" --no-color --controllers "127.0.0.1:$HOLDFAST_DEMO_PORT" "$@"; }
-settled() { # waits until all replicas are as they shall be
+settled() { # waits until all replicas are in their desired state
   for _ in $(seq 60); do
     cli resource list -r gamma >"$work/list" && [ "$(grep -c UpToDate "$work/list")" = 3 ] && return
     sleep 1
   done
   cat "$work/list" >&2; echo "upgrade: $1: the replicas do not settle" >&2; exit 1
 }
-replace() { # name of the process in the cluster's folder, then the new command
+replace() { # name of the process in the cluster's directory, then the new command
   local name=$1 pid _; shift
   read -r pid _ <"$HOLDFAST_DEMO_DIR/$name.pid"
   kill "$pid"; while kill -0 "$pid" 2>/dev/null; do sleep 0.1; done
@@ -46,11 +46,11 @@ for pair in new-old old-new old-old; do
   HOLDFAST_DEMO_BIN=$work/$pair test/demo/demo.sh up 3 >"$work/out" 2>&1 || { tail -40 "$work/out" >&2; echo "upgrade: $pair (controller-satellites) does not work" >&2; exit 1; }
   settled "$pair"
   [ $pair = old-old ] || test/demo/demo.sh down >/dev/null
-  echo "ok   $pair: volumes are made, grown and replicated"
+  echo "ok   $pair: volumes are created, resized and replicated"
 done
 replace controller "$work/new/holdfast-controller" -c "$HOLDFAST_DEMO_DIR/etc" --logs "$HOLDFAST_DEMO_DIR/log"
 for _ in $(seq 50); do cli node list >/dev/null 2>&1 && break; sleep 0.2; done
 settled 'the new controller on the older one'\''s database'
 cli resource-group spawn-resources safe delta 64M >/dev/null
 cli resource-definition delete alpha >/dev/null
-echo 'ok   the new controller goes on with the older one'\''s database and satellites'
+echo 'ok   the new controller works with the older version'\''s database and satellites'

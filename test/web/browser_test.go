@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// patience bounds one step of a journey on a machine that is busy with other tests.
-	patience = time.Minute
-	// look is how often a page is looked at while something is awaited.
-	look = 50 * time.Millisecond
+	// stepTimeout limits one step of a browser test. It is generous because other tests may load the host.
+	stepTimeout = time.Minute
+	// pollInterval is how often a page is checked while a test waits for a condition.
+	pollInterval = 50 * time.Millisecond
 )
 
-// browser starts the real browser once for all journeys of a test.
-func browser(t *testing.T) context.Context {
+// startBrowser starts a browser that all subtests of a test share.
+func startBrowser(t *testing.T) context.Context {
 	t.Helper()
 	tools.Need(t, "chromium")
-	// Only root runs these tests, and the browser has no sandbox for root. The browser is
-	// needed until the last cleanup, when the test's own context has ended.
+	// These tests run as root, for which the browser has no sandbox. The browser must outlive the test's
+	// context because cleanup functions still use it.
 	ctx, stop := chromedp.NewContext(context.WithoutCancel(t.Context()), chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox))
 	t.Cleanup(stop)
 	if err := chromedp.Do(ctx, chromedp.Navigate("about:blank")); err != nil {
@@ -37,17 +37,17 @@ func browser(t *testing.T) context.Context {
 	return ctx
 }
 
-// tab is an open page of a cluster.
+// tab is a browser tab with the web UI of a cluster.
 type tab struct {
 	t   *testing.T
 	ctx context.Context
 	srv *httptest.Server
-	// badGateway answers as a proxy does that has lost the controller.
+	// badGateway simulates a proxy that cannot reach the controller.
 	badGateway atomic.Bool
 }
 
-// open serves a cluster's pages and opens one of them.
-func open(t *testing.T, browser context.Context, s *fixture.Scene, path string) *tab {
+// openTab serves the web UI of a cluster and opens the given path.
+func openTab(t *testing.T, browser context.Context, s *fixture.Fixture, path string) *tab {
 	t.Helper()
 	p := &tab{t: t, ctx: browser}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,7 +59,7 @@ func open(t *testing.T, browser context.Context, s *fixture.Scene, path string) 
 			c.API().ServeHTTP(w, r)
 			return
 		}
-		// Without a controller the connection just ends.
+		// If no controller is running, drop the connection.
 		panic(http.ErrAbortHandler)
 	}))
 	p.srv = srv
@@ -75,16 +75,16 @@ func open(t *testing.T, browser context.Context, s *fixture.Scene, path string) 
 
 func (p *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		p.t.Fatalf("%v; the page says:\n%s", err, p.text())
+		p.t.Fatalf("%v; page content:\n%s", err, p.text())
 	}
 }
 
-// text is the address and all words of the page.
+// text returns the URL and the visible text of the page.
 func (p *tab) text() string {
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
 	text, err := chromedp.Run(ctx, chromedp.Evaluate[string](`location.href + "\n" + document.body.innerText`))
 	if err != nil {
@@ -98,56 +98,56 @@ func (p *tab) visit(path string) {
 	p.do(chromedp.Navigate(p.srv.URL + path))
 }
 
-// await waits until an expression is true in the page, whatever page that is by then.
-func (p *tab) await(what, expression string) {
+// await waits until a JavaScript expression is true, even across page navigations.
+func (p *tab) await(description, expression string) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
-	again := time.NewTicker(look)
-	defer again.Stop()
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
 	for {
-		// While a page gives way to the next one there is nothing to ask.
+		// The evaluation fails during a navigation, so retry on errors.
 		if ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`!!(`+expression+`)`)); err == nil && ok {
 			return
 		}
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
-			p.t.Fatalf("%s was awaited in vain; the page says:\n%s", what, p.text())
+			p.t.Fatalf("timed out waiting for %s; page content:\n%s", description, p.text())
 		}
 	}
 }
 
-// see waits for words on the page.
-func (p *tab) see(words string) {
+// awaitText waits until the page contains a text.
+func (p *tab) awaitText(text string) {
 	p.t.Helper()
-	p.await(strconv.Quote(words), fmt.Sprintf(`document.body.innerText.includes(%q)`, words))
+	p.await(strconv.Quote(text), fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
 }
 
-// gone waits until words are not on the page any more.
-func (p *tab) gone(words string) {
+// awaitNoText waits until the page no longer contains a text.
+func (p *tab) awaitNoText(text string) {
 	p.t.Helper()
-	p.await("the end of "+strconv.Quote(words), fmt.Sprintf(`!document.body.innerText.includes(%q)`, words))
+	p.await("the removal of "+strconv.Quote(text), fmt.Sprintf(`!document.body.innerText.includes(%q)`, text))
 }
 
-// click clicks the link or button of that text, once it is there.
+// click waits for a link or button with the given text and clicks it.
 func (p *tab) click(text string) {
 	p.t.Helper()
 	find := fmt.Sprintf(`[...document.querySelectorAll("a, button, summary")].find((e) => e.innerText.trim() === %q)`, text)
-	p.await("a button "+strconv.Quote(text), find)
+	p.await("the button "+strconv.Quote(text), find)
 	p.do(chromedp.Evaluate[chromedp.Void](find + `.click()`))
 }
 
 // fill types into a field.
 func (p *tab) fill(name, value string) {
 	p.t.Helper()
-	p.await("a field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
+	p.await("the field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
 	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`{ const f = document.querySelector("main [name=%s]"); f.focus(); f.select?.() }`, name)), chromedp.KeyEvent(value))
 }
 
-// choose sets the value of a field without keys.
+// choose sets the value of a field without keyboard input.
 func (p *tab) choose(name, value string) {
 	p.t.Helper()
-	p.await("a field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
+	p.await("the field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
 	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector("main [name=%s]").value = %q`, name, value)))
 }

@@ -1,3 +1,3 @@
-// Package web tests the web pages on whole clusters of simulated machines: links, forms and
-// plans over HTTP, and what people do in a real browser.
+// Package web tests the web UI against complete clusters of simulated hosts. It covers links, forms and plans
+// over HTTP, and user workflows in a real browser.
 package web

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
-// visit loads a page as a browser without script does.
-func visit(s *fixture.Scene, method, path string, form url.Values, headers ...string) *httptest.ResponseRecorder {
+// visit loads a page as a browser without JavaScript does.
+func visit(s *fixture.Fixture, method, path string, form url.Values, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(form.Encode()))
 	if form != nil {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -29,59 +29,59 @@ func visit(s *fixture.Scene, method, path string, form url.Values, headers ...st
 }
 
 var (
-	links  = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
-	inputs = regexp.MustCompile(`name="print" value="([^"]*)"`)
-	// revision is that of the state which a form shows.
-	revision = regexp.MustCompile(`name="seen" value="([^"]*)"`)
+	linkPattern     = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
+	planHashPattern = regexp.MustCompile(`name="plan_hash" value="([^"]*)"`)
+	// revisionPattern matches the revision of the state that a form shows.
+	revisionPattern = regexp.MustCompile(`name="revision" value="([^"]*)"`)
 )
 
-// TestEveryLink follows all links from the overview of a cluster with troubles: each leads
-// somewhere, and no page loads anything from outside.
+// TestEveryLink follows all links from the overview of a cluster with alerts. Every link must work, and no
+// page may refer to another host.
 func TestEveryLink(t *testing.T) {
 	s := fixture.New(t, "n1", "n2", "n3")
 	defer s.Close()
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web", "mail")
-	on := s.Nodes("web")
-	s.Split("web", on[0], on[1])
-	seen, todo := map[string]bool{}, []string{"/", "/settings", "/search?q=n"}
-	for len(todo) > 0 {
-		path := todo[0]
-		todo = todo[1:]
+	nodes := s.Nodes("web")
+	s.SplitBrain("web", nodes[0], nodes[1])
+	seen, queue := map[string]bool{}, []string{"/", "/settings", "/search?q=n"}
+	for len(queue) > 0 {
+		path := queue[0]
+		queue = queue[1:]
 		if seen[path] {
 			continue
 		}
 		seen[path] = true
 		got := visit(s, "GET", path, nil)
 		if got.Code != http.StatusOK {
-			t.Errorf("%s answered %d: %s", path, got.Code, got.Body)
+			t.Errorf("%s: status = %d: %s", path, got.Code, got.Body)
 		}
 		if !strings.HasPrefix(got.Header().Get("Content-Type"), "text/html") {
 			continue
 		}
-		here, err := url.Parse(path)
+		base, err := url.Parse(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range links.FindAllStringSubmatch(got.Body.String(), -1) {
-			to, err := here.Parse(html.UnescapeString(m[1]))
+		for _, m := range linkPattern.FindAllStringSubmatch(got.Body.String(), -1) {
+			to, err := base.Parse(html.UnescapeString(m[1]))
 			if err != nil || to.Host != "" {
-				t.Errorf("%s leads to %q", path, m[1])
+				t.Errorf("%s links to %q", path, m[1])
 				continue
 			}
 			to.Fragment = ""
-			todo = append(todo, to.String())
+			queue = append(queue, to.String())
 		}
 	}
-	for _, want := range []string{"/volumes/web", "/nodes/n1", "/do/grow?volume=web", "/protection/exports", "/activity/sos", "/do/heal?volume=web&survivor=" + on[0]} {
+	for _, want := range []string{"/volumes/web", "/nodes/n1", "/do/grow?volume=web", "/protection/exports", "/activity/sos", "/do/heal?volume=web&survivor=" + nodes[0]} {
 		if !seen[want] {
-			t.Errorf("no link leads to %s", want)
+			t.Errorf("no page links to %s", want)
 		}
 	}
 }
 
-// TestPlanFirst: a change is made only by who has seen what it does now.
-func TestPlanFirst(t *testing.T) {
+// TestChangeRequiresCurrentPlan checks that a change is applied only if the user has seen its current plan.
+func TestChangeRequiresCurrentPlan(t *testing.T) {
 	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
 	s.Group("pair", 2)
@@ -92,44 +92,44 @@ func TestPlanFirst(t *testing.T) {
 	}
 	form := url.Values{"volume": {"web"}, "size": {"2G"}}
 	plan := visit(s, "POST", "/do/grow", form).Body.String()
-	for _, want := range []string{"What will happen", "linstor volume-definition set-size web 0 2GiB"} {
+	for _, want := range []string{"Planned changes", "linstor volume-definition set-size web 0 2GiB"} {
 		if !strings.Contains(plan, want) {
-			t.Errorf("the plan lacks %q: %s", want, plan)
+			t.Errorf("the plan does not contain %q: %s", want, plan)
 		}
 	}
-	m := inputs.FindStringSubmatch(plan)
+	m := planHashPattern.FindStringSubmatch(plan)
 	if m == nil || size() != 1<<20 {
-		t.Fatalf("the plan has no print, or something was changed by it: %d KiB", size())
+		t.Fatalf("the plan has no hash, or planning changed the size: %d KiB", size())
 	}
 	form.Set("step", "do")
-	form.Set("print", "of another plan")
-	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan is another one now") || size() != 1<<20 {
-		t.Errorf("a plan that was not shown was carried out: %s", got)
+	form.Set("plan_hash", "hash of another plan")
+	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan has changed") || size() != 1<<20 {
+		t.Errorf("a plan that was not shown was executed: %s", got)
 	}
-	form.Set("print", m[1])
+	form.Set("plan_hash", m[1])
 	if got := visit(s, "POST", "/do/grow", form, "Sec-Fetch-Site", "cross-site"); got.Code != http.StatusForbidden || size() != 1<<20 {
-		t.Errorf("a foreign page could change something: %d", got.Code)
+		t.Errorf("a cross-origin request was not rejected: status = %d", got.Code)
 	}
 	if got := visit(s, "POST", "/do/grow", form).Body.String(); strings.Contains(got, "Nothing was changed") || size() != 2<<20 {
-		t.Errorf("the change was not made: %s", got)
+		t.Errorf("the change was not applied: %s", got)
 	}
-	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan is another one now") {
-		t.Errorf("loading the page again repeats the change: %s", got)
+	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan has changed") {
+		t.Errorf("reloading the page repeats the change: %s", got)
 	}
 }
 
-// TestDeletionIsTyped: data goes only after its name was typed.
-func TestDeletionIsTyped(t *testing.T) {
+// TestDeletionRequiresConfirmation checks that a volume is deleted only after its exact name has been typed.
+func TestDeletionRequiresConfirmation(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("one", 1)
 	s.Spawn("one", 1<<20, "web")
 	form := url.Values{"volume": {"web"}}
-	m := inputs.FindStringSubmatch(visit(s, "GET", "/do/delete-volume?volume=web", nil).Body.String())
+	m := planHashPattern.FindStringSubmatch(visit(s, "GET", "/do/delete-volume?volume=web", nil).Body.String())
 	if m == nil {
-		t.Fatal("there is no plan")
+		t.Fatal("the page has no plan")
 	}
-	form.Set("print", m[1])
+	form.Set("plan_hash", m[1])
 	form.Set("step", "do")
 	for _, typed := range []string{"", "Web"} {
 		form.Set("confirm", typed)
@@ -141,36 +141,35 @@ func TestDeletionIsTyped(t *testing.T) {
 	form.Set("confirm", "web")
 	visit(s, "POST", "/do/delete-volume", form)
 	if d, ok := s.World().Definitions.Get("web"); ok && d.Deleting == nil {
-		t.Error("the volume is still there")
+		t.Error("the volume was not deleted")
 	}
 }
 
-// TestRefusal: what the API refuses is told with cause and correction, and what was typed
-// stays.
-func TestRefusal(t *testing.T) {
+// TestErrorKeepsInput checks that an API error is shown and that the form input is kept and escaped.
+func TestErrorKeepsInput(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("pair", 2)
 	got := visit(s, "POST", "/do/spawn", url.Values{"name": {`a"><script>alert(1)</script>`}, "size": {"1G"}, "group": {"pair"}})
 	body := got.Body.String()
 	if strings.Contains(body, "<script>alert") || !strings.Contains(body, `value="a&#34;&gt;&lt;script&gt;alert(1)&lt;/script&gt;"`) {
-		t.Errorf("what was typed is lost or became markup: %s", body)
+		t.Errorf("the input was lost or not escaped: %s", body)
 	}
 	if got.Code != http.StatusConflict || !strings.Contains(body, "Nothing was changed") {
-		t.Errorf("answered %d: %s", got.Code, body)
+		t.Errorf("status = %d: %s", got.Code, body)
 	}
 	if body := visit(s, "POST", "/do/spawn", url.Values{"name": {"web"}, "size": {"much"}, "group": {"pair"}}).Body.String(); !strings.Contains(body, "is not a size") {
-		t.Errorf("a wrong size is not told beside its field: %s", body)
+		t.Errorf("the page does not report the invalid size: %s", body)
 	}
 }
 
-// TestStatus: the API's list is the one of the page.
-func TestStatus(t *testing.T) {
+// TestOverviewShowsAllAlerts checks that the overview shows the same alerts as the API.
+func TestOverviewShowsAllAlerts(t *testing.T) {
 	s := fixture.New(t, "n1", "n2")
 	defer s.Close()
 	s.Group("pair", 2)
 	s.Spawn("pair", 1<<20, "web")
-	s.Split("web", "n1", "n2")
+	s.SplitBrain("web", "n1", "n2")
 	var st v1.ClusterStatus
 	if err := json.Unmarshal(visit(s, "GET", "/v1/status", nil).Body.Bytes(), &st); err != nil || len(st.Alerts) == 0 {
 		t.Fatalf("status %+v, %v", st, err)
@@ -178,7 +177,7 @@ func TestStatus(t *testing.T) {
 	page := html.UnescapeString(visit(s, "GET", "/", nil).Body.String())
 	for _, n := range st.Alerts {
 		if !strings.Contains(page, n.Message) {
-			t.Errorf("the page does not say %q", n.Message)
+			t.Errorf("the page does not contain %q", n.Message)
 		}
 	}
 }

@@ -13,8 +13,8 @@ func TestHelp(t *testing.T) {
 	s.Opt("-n,--nodes", "only these nodes").OneOrMore()
 	s.Opt("--port,-p", "port to use").Range(1, 65535)
 	s.Opt("--kind", "kind of thing").Choose("plain", "ssl").WithDefault("plain")
-	s.Opt("--secret", "asked for when it is left out").Optional()
-	s.Flag("--old", "kept for old scripts").Hide()
+	s.Opt("--secret", "prompted for if omitted").Optional()
+	s.Flag("--old", "accepted for compatibility").Hide()
 	s.Pos("node", "names of the nodes, which may be quite a lot of nodes in a large cluster").ZeroOrMore()
 	s.Pos("resource", "name of the resource")
 	want := `usage: prog create [-h] [-n NODES [NODES ...]] [--port PORT]
@@ -34,7 +34,7 @@ options:
                         only these nodes
   --port PORT, -p PORT  port to use (1 to 65535)
   --kind {plain,ssl}    kind of thing (default: plain)
-  --secret [SECRET]     asked for when it is left out
+  --secret [SECRET]     prompted for if omitted
 `
 	if d := cmp.Diff(want, s.Help(80)); d != "" {
 		t.Errorf("-want +got\n%s", d)

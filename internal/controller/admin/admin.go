@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-const program = "holdfast-controller"
+const binaryName = "holdfast-controller"
 
 // Load reads the settings from the arguments, the environment and the configuration file.
 func Load(args []string) (*config.Controller, error) {

@@ -19,91 +19,93 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
-const adoptUsage = `Moves a running cluster from LINSTOR to Holdfast, and back; volumes stay in use.
-As root on the host of LINSTOR's controller, write one of
-  adopt inspect [FILE]   say what would be taken over, and what not; changes nothing
-  adopt shadow [FILE]    compare each node with what Holdfast would want there, while LINSTOR runs
-  adopt switch           stop LINSTOR's daemons and start Holdfast's, on all nodes
-  adopt revert           write LINSTOR's database from Holdfast's, and start LINSTOR's daemons
-  adopt status           say where the cluster stands, and how to go on
-FILE is LINSTOR's H2 file (*.mv.db), an SQL script of it, or the JSON of 'linstor-database export-db'.
-Without FILE the database that linstor.toml names is read, of whichever kind it is.
+const adoptUsage = `Migrates a running cluster from LINSTOR to Holdfast, or back. Volumes stay in use.
+Run one of these commands as root on the LINSTOR controller host:
+  adopt inspect [FILE]  report what can and cannot be imported; changes nothing
+  adopt shadow [FILE]   compare each node with Holdfast's desired state while LINSTOR is running
+  adopt switch          stop the LINSTOR daemons and start the Holdfast daemons on all nodes
+  adopt revert          export the Holdfast database to LINSTOR and start the LINSTOR daemons
+  adopt status          show the migration stage and the next steps
+FILE is LINSTOR's H2 file (*.mv.db), an SQL script of it, or the JSON from 'linstor-database export-db'.
+Without FILE, the database configured in linstor.toml is read; all backends are supported.
 Options:
-  --without NODE,...     leave nodes that are away as they are; repeat the command when they are back
-  --accept               go on in spite of the differences and notes that were shown
-  --ssh COMMAND          how nodes are reached (default: ` + defaultSSH + `)`
+  --without NODE,...    skip offline nodes; run the command again when they are back online
+  --accept              proceed despite the reported differences and notes
+  --ssh COMMAND         command used to reach the nodes (default: ` + defaultSSH + `)`
 
 const defaultSSH = "ssh -l root -o BatchMode=yes -o ConnectTimeout=10"
 
-// Adopt is the subcommand "adopt". It takes the daemon's settings from where the units have them.
+// Adopt implements the "adopt" subcommand. It reads the controller's configuration from the same location as
+// the systemd unit.
 func Adopt(st daemon.Streams, args []string) int {
-	s := &switchover.Switchover{Run: linstordb.Execute, Local: isLocal, Program: readProgram, Version: version.Get().String(), Agree: agree, Out: st.Out}
-	stage, file, err := adoptArguments(s, args)
+	s := &switchover.Switchover{Run: linstordb.Execute, IsLocal: isLocal, ReadBinary: readBinary, Version: version.Get().String(), Confirm: confirmDatabase, Out: st.Out}
+	subcommand, file, err := parseAdoptArgs(s, args)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(st.Out, adoptUsage)
 		return daemon.ExitOK
 	}
 	if err != nil {
-		return daemon.Fail(st.Err, daemon.ExitUsage, program, fmt.Errorf("%w\n%s", err, adoptUsage))
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, fmt.Errorf("%w\n%s", err, adoptUsage))
 	}
 	c, err := Load(nil)
-	if code, goOn := daemon.HandleStartup(st, program, s.Version, c, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, s.Version, c, err); !proceed {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	db := linstordb.Databases{Settings: c, Dir: filepath.Join(filepath.Dir(c.DB.Path), "adopt"), Out: st.Out}
 	s.Databases, s.Checkpoint = db, filepath.Join(db.Dir, "checkpoint.json")
-	if err := runStage(ctx, s, db, stage, file); err != nil {
-		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+	if err := runAdopt(ctx, s, db, subcommand, file); err != nil {
+		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}
 	return daemon.ExitOK
 }
 
-// adoptArguments reads options, which may stand anywhere, into s.
-func adoptArguments(s *switchover.Switchover, args []string) (stage, file string, err error) {
+// parseAdoptArgs parses the options, which may appear at any position, into s and returns the positional
+// arguments.
+func parseAdoptArgs(s *switchover.Switchover, args []string) (subcommand, file string, err error) {
 	flags := flag.NewFlagSet("adopt", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.BoolVar(&s.Accept, "accept", false, "")
 	flags.Func("without", "", func(v string) error { s.Without = append(s.Without, strings.Split(v, ",")...); return nil })
 	ssh := flags.String("ssh", "", "")
-	var words []string
+	var positional []string
 	for err = flags.Parse(args); err == nil && flags.NArg() > 0; err = flags.Parse(flags.Args()[1:]) {
-		words = append(words, flags.Arg(0))
+		positional = append(positional, flags.Arg(0))
 	}
 	if err != nil {
 		return "", "", err
 	}
-	if len(words) == 0 {
-		return "", "", errors.New("the stage is missing")
+	if len(positional) == 0 {
+		return "", "", errors.New("missing subcommand")
 	}
 	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), defaultSSH))
-	if most := map[string]int{"inspect": 2, "shadow": 2, "switch": 1, "revert": 1, "status": 1}[words[0]]; len(words) > most {
-		return "", "", fmt.Errorf("%q is not expected", words[most])
+	if maxArgs := map[string]int{"inspect": 2, "shadow": 2, "switch": 1, "revert": 1, "status": 1}[positional[0]]; len(positional) > maxArgs {
+		return "", "", fmt.Errorf("unexpected argument %q", positional[maxArgs])
 	}
-	return words[0], strings.Join(words[1:], ""), nil
+	return positional[0], strings.Join(positional[1:], ""), nil
 }
 
-func runStage(ctx context.Context, s *switchover.Switchover, db linstordb.Databases, stage, file string) (err error) {
-	switch stage {
+func runAdopt(ctx context.Context, s *switchover.Switchover, db linstordb.Databases, subcommand, file string) (err error) {
+	switch subcommand {
 	case "inspect", "shadow":
-		t, err := linstordb.Read(ctx, cmp.Or(file, linstordb.H2File(db.Settings)), db.Settings.MasterPassphrase)
+		conv, err := linstordb.Read(ctx, cmp.Or(file, linstordb.H2File(db.Settings)), db.Settings.MasterPassphrase)
 		if err != nil {
 			return err
 		}
-		if stage == "inspect" {
-			t.Print(s.Out)
+		if subcommand == "inspect" {
+			conv.Print(s.Out)
 			return nil
 		}
-		return s.Shadow(ctx, t.Cluster)
+		return s.Shadow(ctx, conv.Cluster)
 	case "switch":
-		err = exclusively(db.Dir, func() error { return s.Switch(ctx) })
+		err = withDirLock(db.Dir, func() error { return s.Switch(ctx) })
 	case "revert":
-		err = exclusively(db.Dir, func() error { return s.Back(ctx) })
+		err = withDirLock(db.Dir, func() error { return s.Revert(ctx) })
 	}
-	now, unknown := s.Stage()
-	if unknown == nil {
-		fmt.Fprintln(s.Out, now.Explain())
+	current, stageErr := s.Stage()
+	if stageErr == nil {
+		fmt.Fprintln(s.Out, current.Explain())
 	}
-	return cmp.Or(err, unknown)
+	return cmp.Or(err, stageErr)
 }

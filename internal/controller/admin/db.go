@@ -21,23 +21,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
-const dbUsage = `write one of
-  db check [--json]             see whether the database is sound; changes nothing
-  db repair [--json]            move aside what is damaged; deletes nothing
+const dbUsage = `expected one of these commands:
+  db check [--json]             check the integrity of the database; changes nothing
+  db repair [--json]            quarantine damaged data; deletes nothing
   db export [FILE]              write all records as JSON (default: standard output)
-  db import [--force] FILE      put the records of an export in place ("-" reads standard input);
-                                FILE may also be what LINSTOR's 'linstor-database export-db' has written
+  db import [--force] FILE      replace the database with an export ("-" reads standard input);
+                                FILE may also be the output of LINSTOR's 'linstor-database export-db'
   db restore-to-time [--force] TIME
-                                put the state of a moment in place, such as "2026-12-24 18:00", from the
-                                automatic copies beside the database and the changes since
-  db move [--force]             take the running controller to the database that linstor.toml names by
-                                now; calls wait meanwhile
+                                restore the state at a point in time, such as "2026-12-24 18:00", from
+                                the automatic database backups and the change log
+  db move [--force]             move the running controller to the database now configured in
+                                linstor.toml; API requests wait during the move
   db export-linstor EXPORT FILE
-                                write the records as LINSTOR's 'linstor-database import-db' takes them;
-                                EXPORT is what LINSTOR wrote before the cluster was taken over
-The options of the daemon, such as -c DIR or --set db.path=FILE, come before FILE.`
+                                write the records in the format of LINSTOR's 'linstor-database import-db';
+                                EXPORT is the LINSTOR export from which the cluster was adopted
+Daemon options, such as -c DIR or --set db.path=FILE, must precede FILE.`
 
-// DB is the subcommand "db": looking after the database file.
+// DB implements the "db" subcommand, which maintains the database.
 func DB(st daemon.Streams, args []string) int {
 	verb := ""
 	if len(args) > 0 {
@@ -46,22 +46,22 @@ func DB(st daemon.Streams, args []string) int {
 	args, asJSON := daemon.CutFlag(args, "--json")
 	args, force := daemon.CutFlag(args, "--force")
 	c, err := Load(args)
-	if code, goOn := daemon.HandleStartup(st, program, version.Get().String(), c, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, version.Get().String(), c, err); !proceed {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	place, done, err := dbconfig.Open(ctx, c)
+	db, closeDB, err := dbconfig.Open(ctx, c)
 	if err != nil {
-		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}
-	defer done()
-	if server, ok := place.(dbadmin.Server); ok && force && strings.HasPrefix(c.DB.URL, "k8s") {
+	defer closeDB()
+	if server, ok := db.(dbadmin.Server); ok && force && strings.HasPrefix(c.DB.URL, "k8s") {
 		// The command runs in the controller's pod, so the controller cannot be stopped first.
 		server.Displace = true
-		place = server
+		db = server
 	}
-	d := dbCommand{Streams: st, place: place, asJSON: asJSON, force: force, files: c.Args}
+	d := dbCommand{Streams: st, db: db, asJSON: asJSON, force: force, files: c.Args}
 	switch verb {
 	case "check":
 		err = d.check(ctx)
@@ -70,15 +70,15 @@ func DB(st daemon.Streams, args []string) int {
 	case "export":
 		err = d.export(ctx)
 	case "import":
-		if err = d.restore(ctx); err == nil {
+		if err = d.importFile(ctx); err == nil {
 			err = dbconfig.RecordLastUsed(c)
 		}
 	case "restore-to-time":
-		err = d.rewind(ctx, filepath.Dir(c.DB.Path))
+		err = d.restoreToTime(ctx, filepath.Dir(c.DB.Path))
 	case "move":
 		err = d.move(ctx, c)
 	case "export-linstor":
-		err = d.giveBack(ctx, c.MasterPassphrase)
+		err = d.exportLinstor(ctx, c.MasterPassphrase)
 	default:
 		err = &config.UsageError{Message: dbUsage}
 	}
@@ -87,23 +87,23 @@ func DB(st daemon.Streams, args []string) int {
 	case err == nil:
 		return daemon.ExitOK
 	case errors.As(err, &usage):
-		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, err)
 	case errors.Is(err, dbconfig.ErrDamaged):
 		return daemon.ExitCritical
 	}
-	return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+	return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 }
 
 type dbCommand struct {
 	daemon.Streams
-	place  dbadmin.Place
+	db     dbadmin.Database
 	asJSON bool
 	force  bool
 	files  []string
 }
 
-// answer prints a result as text or JSON.
-func (d dbCommand) answer(result interface{ WriteText(io.Writer) error }) error {
+// printResult prints a result as text or JSON.
+func (d dbCommand) printResult(result interface{ WriteText(io.Writer) error }) error {
 	if !d.asJSON {
 		return result.WriteText(d.Out)
 	}
@@ -116,11 +116,11 @@ func (d dbCommand) check(ctx context.Context) error {
 	if len(d.files) > 0 {
 		return &config.UsageError{Message: dbUsage}
 	}
-	r, err := d.place.Check(ctx)
+	r, err := d.db.Check(ctx)
 	if err != nil {
 		return err
 	}
-	if err := d.answer(r); err != nil {
+	if err := d.printResult(r); err != nil {
 		return err
 	}
 	if !r.OK {
@@ -133,14 +133,14 @@ func (d dbCommand) repair(ctx context.Context) error {
 	if len(d.files) > 0 {
 		return &config.UsageError{Message: dbUsage}
 	}
-	r, err := d.place.Repair(ctx)
+	r, err := d.db.Repair(ctx)
 	if err != nil {
 		return err
 	}
-	return d.answer(r)
+	return d.printResult(r)
 }
 
-// export writes all that can be read; a damaged database goes as far as it can.
+// export writes all readable records, even if the database is damaged.
 func (d dbCommand) export(ctx context.Context) error {
 	if len(d.files) > 1 {
 		return &config.UsageError{Message: dbUsage}
@@ -148,9 +148,9 @@ func (d dbCommand) export(ctx context.Context) error {
 	var r dbadmin.Report
 	var err error
 	if len(d.files) == 0 || d.files[0] == "-" {
-		r, err = d.place.Export(ctx, d.Out)
+		r, err = d.db.Export(ctx, d.Out)
 	} else {
-		r, err = exportFile(ctx, d.place, d.files[0])
+		r, err = exportFile(ctx, d.db, d.files[0])
 	}
 	if err != nil {
 		return err
@@ -159,36 +159,36 @@ func (d dbCommand) export(ctx context.Context) error {
 	if r.OK {
 		return nil
 	}
-	for _, p := range r.Unsolved {
-		what := "not exported"
+	for _, p := range r.Unresolved {
+		label := "not exported"
 		if p.Kind == "" {
-			what = "the export has all that can be read, which may not be the whole cluster"
+			label = "the export contains all readable records, but may be incomplete"
 		}
-		fmt.Fprintf(d.Err, "%s: %s\n", what, p)
+		fmt.Fprintf(d.Err, "%s: %s\n", label, p)
 	}
 	return dbconfig.ErrDamaged
 }
 
-func exportFile(ctx context.Context, db dbadmin.Place, path string) (r dbadmin.Report, err error) {
-	err = secretFile(path, func(w io.Writer) error { r, err = db.Export(ctx, w); return err })
+func exportFile(ctx context.Context, db dbadmin.Database, path string) (r dbadmin.Report, err error) {
+	err = writeSecretFile(path, func(w io.Writer) error { r, err = db.Export(ctx, w); return err })
 	return r, err
 }
 
-// secretFile writes a new file that only its owner can read: it holds secrets.
-func secretFile(path string, write func(io.Writer) error) error {
+// writeSecretFile creates a new file for secret data, readable only by its owner.
+func writeSecretFile(path string, write func(io.Writer) error) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return fmt.Errorf("make the export file: %w", err)
+		return fmt.Errorf("cannot create the export file: %w", err)
 	}
 	if err = errors.Join(write(f), f.Sync(), f.Close()); err != nil {
-		// A part of an export must not be taken for one.
+		// A partial export must not be mistaken for a complete export.
 		err = errors.Join(err, os.Remove(path))
 	}
 	return err
 }
 
-// input reads the one file of a command; "-" is standard input.
-func (d dbCommand) input() ([]byte, error) {
+// readInput reads the command's single file argument. "-" means standard input.
+func (d dbCommand) readInput() ([]byte, error) {
 	if len(d.files) != 1 {
 		return nil, &config.UsageError{Message: dbUsage}
 	}
@@ -197,39 +197,39 @@ func (d dbCommand) input() ([]byte, error) {
 	}
 	content, err := os.ReadFile(d.files[0])
 	if err != nil {
-		return nil, fmt.Errorf("open the export file: %w", err)
+		return nil, fmt.Errorf("cannot read the export file: %w", err)
 	}
 	return content, nil
 }
 
-func (d dbCommand) restore(ctx context.Context) error {
-	content, err := d.input()
+func (d dbCommand) importFile(ctx context.Context) error {
+	content, err := d.readInput()
 	if err != nil {
 		return err
 	}
 	if !linstordb.IsExport(content) {
-		return d.putInPlace(ctx, bytes.NewReader(content))
+		return d.importDocument(ctx, bytes.NewReader(content))
 	}
-	t, err := linstordb.Convert(content, "")
+	conv, err := linstordb.Convert(content, "")
 	if err != nil {
 		return err
 	}
-	t.Print(d.Out)
-	return d.putInPlace(ctx, &t.Document)
+	conv.Print(d.Out)
+	return d.importDocument(ctx, &conv.Document)
 }
 
-// putInPlace replaces the database by a document, and says what comes next.
-func (d dbCommand) putInPlace(ctx context.Context, in io.Reader) error {
-	r, err := d.place.Import(ctx, in, d.force)
+// importDocument replaces the database with an export document and prints the next steps.
+func (d dbCommand) importDocument(ctx context.Context, in io.Reader) error {
+	r, err := d.db.Import(ctx, in, d.force)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(d.Out, "imported %d records into %s at revision %d\n", r.Records, r.Path, r.Rev)
-	if r.Copy != "" {
-		fmt.Fprintf(d.Out, "the former database is in %s\n", r.Copy)
+	if r.Backup != "" {
+		fmt.Fprintf(d.Out, "the previous database was saved to %s\n", r.Backup)
 	}
-	if r.HeldBack != "" {
-		fmt.Fprintf(d.Out, "The controller will give the nodes no orders yet: %s.\nStart it, see what would change on the nodes with 'linstor controller compare', and agree to it there.\n", r.HeldBack)
+	if r.SafeModeReason != "" {
+		fmt.Fprintf(d.Out, "The controller will start in safe mode: %s.\nStart it, review the pending changes with 'linstor controller compare', and confirm them there.\n", r.SafeModeReason)
 	}
 	return nil
 }

@@ -14,41 +14,41 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// move takes the running controller from its database to the database that the settings name by now.
+// move asks the running controller to move to the database that is now configured.
 func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 	if len(d.files) > 0 {
 		return &config.UsageError{Message: dbUsage}
 	}
-	if dbconfig.MemberDir(c).Present() {
-		return apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("the controllers keep the database themselves").
-			Fix("Remove the other members, and run 'holdfast-controller member dissolve' before you change the section [db].")
+	if dbconfig.MemberDir(c).IsMember() {
+		return apierror.New(v1.FailInvalidRequest, "The database was not moved.").Because("the controllers use the embedded etcd database").
+			Fix("Remove the other members and run 'holdfast-controller member dissolve' before you change the [db] section.")
 	}
-	err := order{Verb: "move", To: c.DB.RedactedURL(), Force: d.force}.give(ctx, c, d.Out)
+	err := controlRequest{Verb: "move", To: c.DB.RedactedURL(), Force: d.force}.send(ctx, c, d.Out)
 	if errors.Is(err, errNotRunning) {
-		return apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("%v", err).
-			Fix("Use 'db export' with the former settings, and 'db import' with the new settings.")
+		return apierror.New(v1.FailInvalidRequest, "The database was not moved.").Because("%v", err).
+			Fix("Run 'db export' with the old settings, then 'db import' with the new settings.")
 	}
 	return err
 }
 
-// giveBack writes the database as one of LINSTOR's.
-func (d dbCommand) giveBack(ctx context.Context, passphrase string) error {
+// exportLinstor writes the database in LINSTOR's export format.
+func (d dbCommand) exportLinstor(ctx context.Context, passphrase string) error {
 	if len(d.files) != 2 {
 		return &config.UsageError{Message: dbUsage}
 	}
-	w, err := linstordb.LoadWorld(ctx, d.place, d.Out)
+	w, err := linstordb.LoadWorld(ctx, d.db, d.Out)
 	if err != nil {
 		return err
 	}
 	var findings []adopt.Finding
-	err = secretFile(d.files[1], func(out io.Writer) (err error) {
+	err = writeSecretFile(d.files[1], func(out io.Writer) (err error) {
 		findings, err = linstordb.Write(w, d.files[0], passphrase, out)
-		return errors.Join(err, adopt.Blocked(findings))
+		return errors.Join(err, adopt.CheckBlocking(findings))
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.Out, "written for LINSTOR: %d nodes, %d storage pools, %d resource definitions, %d resources\n", w.Nodes.Len(), w.Pools.Len(), w.Definitions.Len(), w.Resources.Len())
+	fmt.Fprintf(d.Out, "exported for LINSTOR: %d nodes, %d storage pools, %d resource definitions, %d resources\n", w.Nodes.Len(), w.Pools.Len(), w.Definitions.Len(), w.Resources.Len())
 	for _, f := range findings {
 		fmt.Fprintf(d.Out, "note: %s\n", f)
 	}

@@ -13,16 +13,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// rewind puts the state of a moment in place.
-func (d dbCommand) rewind(ctx context.Context, copies string) error {
+// restoreToTime restores the database to its state at a point in time.
+func (d dbCommand) restoreToTime(ctx context.Context, backupDir string) error {
 	if len(d.files) != 1 {
 		return &config.UsageError{Message: dbUsage}
 	}
-	at, err := momentOf(d.files[0])
+	at, err := parseTime(d.files[0])
 	if err != nil {
 		return err
 	}
-	state, err := pitr.Rewind(copies, at, dbadmin.Read)
+	state, err := pitr.Restore(backupDir, at, dbadmin.Read)
 	if err != nil {
 		return err
 	}
@@ -30,16 +30,16 @@ func (d dbCommand) rewind(ctx context.Context, copies string) error {
 	if err := dbadmin.Write(&out, state, at); err != nil {
 		return err
 	}
-	fmt.Fprintf(d.Out, "at %s the database was at revision %d\n", at.Format(time.DateTime), state.Rev)
-	return d.putInPlace(ctx, &out)
+	fmt.Fprintf(d.Out, "restoring revision %d, the last one up to %s in this host's backups and change log\n", state.Rev, at.Format(time.DateTime))
+	return d.importDocument(ctx, &out)
 }
 
-// momentOf reads a time as users write it, in this host's time zone unless it has its own.
-func momentOf(text string) (time.Time, error) {
+// parseTime parses a time given by the user. A time without a zone is in this host's time zone.
+func parseTime(text string) (time.Time, error) {
 	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04"} {
 		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
 			return t, nil
 		}
 	}
-	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is no time.", text).Because("it cannot be read").Fix(`Write it like "2026-12-24 18:00".`)
+	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is not a valid time.", text).Because("its format is not recognized").Fix(`Use a format such as "2026-12-24 18:00".`)
 }

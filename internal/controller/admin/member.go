@@ -18,33 +18,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/version"
 )
 
-const memberUsage = `write one of
-  member init [ADDRESS]         let this host's controller be the first of several
-  member add NAME [ADDRESS]     let a host join, and print the invitation for it
-  member join                   join with an invitation, which is read from standard input
-  member remove NAME            go on without a host; an invitation is withdrawn by its ADDRESS
-  member list                   show the members
-  member force-new-cluster      go on where more than half of the members are lost for good
-  member dissolve               take the last member, which runs, back to the file of SQLite
-ADDRESS is where the other controllers reach the host; without it they use its name.
-The options of the daemon, such as -c DIR, come before NAME.`
+const memberUsage = `expected one of these commands:
+  member init [ADDRESS]         make this controller the first member of a high-availability cluster
+  member add NAME [ADDRESS]     add a host and print its invitation
+  member join                   join the cluster with an invitation read from standard input
+  member remove NAME            remove a member; to withdraw an invitation, give its ADDRESS
+  member list                   list the members
+  member force-new-cluster      recover after permanently losing more than half of the members
+  member dissolve               move the last member, which must be running, back to SQLite
+ADDRESS is the address at which the other controllers reach the host (default: the host's name).
+Daemon options, such as -c DIR, must precede NAME.`
 
-// Member is the subcommand "member": several controllers that have the database themselves.
+// Member implements the "member" subcommand, which manages highly available controllers with an embedded etcd
+// database.
 func Member(st daemon.Streams, args []string) int {
 	verb := ""
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]
 	}
 	c, err := Load(args)
-	if code, goOn := daemon.HandleStartup(st, program, version.Get().String(), c, err); !goOn {
+	if code, proceed := daemon.HandleStartup(st, binaryName, version.Get().String(), c, err); !proceed {
 		return code
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	m := memberCommand{Streams: st, c: c, folder: dbconfig.MemberDir(c)}
+	m := memberCommand{Streams: st, settings: c, dir: dbconfig.MemberDir(c)}
 	switch n := len(c.Args); {
 	case c.DB.IsRemote():
-		err = fmt.Errorf("the controllers share %s; each that is started with the same settings takes part", c.DB.RedactedURL())
+		err = fmt.Errorf("the controllers share the external database %s; to add a controller, start it with the same settings", c.DB.RedactedURL())
 	case verb == "init" && n <= 1:
 		err = m.create(ctx)
 	case verb == "add" && (n == 1 || n == 2):
@@ -56,98 +57,98 @@ func Member(st daemon.Streams, args []string) int {
 	case verb == "list" && n == 0:
 		err = m.list(ctx)
 	case verb == "force-new-cluster" && n == 0:
-		err = m.alone(ctx)
+		err = m.forceNewCluster(ctx)
 	case verb == "dissolve" && n == 0:
 		err = m.dissolve(ctx)
 	default:
 		err = &config.UsageError{Message: memberUsage}
 	}
 	if _, ok := errors.AsType[*config.UsageError](err); ok {
-		return daemon.Fail(st.Err, daemon.ExitUsage, program, err)
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, err)
 	}
 	if err != nil {
-		return daemon.Fail(st.Err, daemon.ExitCritical, program, err)
+		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}
 	return daemon.ExitOK
 }
 
 type memberCommand struct {
 	daemon.Streams
-	c      *config.Controller
-	folder embedded.Folder
+	settings *config.Controller
+	dir      embedded.Dir
 }
 
-// create works with a controller that runs, that is stopped, or that has never run.
+// create makes this host the first member. The controller may be running, stopped, or never have run.
 func (m memberCommand) create(ctx context.Context) error {
-	if m.folder.Present() {
-		return fmt.Errorf("this host is a member already (%s); see 'holdfast-controller member list'", m.folder)
+	if m.dir.IsMember() {
+		return fmt.Errorf("this host is already a member (%s); see 'holdfast-controller member list'", m.dir)
 	}
-	address := strings.Join(m.c.Args, "")
-	if err := (order{Verb: "init", To: address}).give(ctx, m.c, m.Out); !errors.Is(err, errNotRunning) {
+	address := strings.Join(m.settings.Args, "")
+	if err := (controlRequest{Verb: "init", To: address}).send(ctx, m.settings, m.Out); !errors.Is(err, errNotRunning) {
 		return err
 	}
-	done, err := dbconfig.InitMembers(ctx, m.c, address)
+	message, err := dbconfig.InitMembers(ctx, m.settings, address)
 	if err == nil {
-		fmt.Fprintln(m.Out, done, "Start the controller first.")
+		fmt.Fprintln(m.Out, message, "Start the controller first.")
 	}
 	return err
 }
 
 func (m memberCommand) dissolve(ctx context.Context) error {
-	all, err := m.folder.List(ctx)
+	members, err := m.dir.List(ctx)
 	if err != nil {
 		return err
 	}
-	if len(all) > 1 {
-		return fmt.Errorf("there are %d members; remove the other members first with 'holdfast-controller member remove NAME'", len(all))
+	if len(members) > 1 {
+		return fmt.Errorf("there are %d members; remove the other members first with 'holdfast-controller member remove NAME'", len(members))
 	}
-	return order{Verb: "dissolve"}.give(ctx, m.c, m.Out)
+	return controlRequest{Verb: "dissolve"}.send(ctx, m.settings, m.Out)
 }
 
 func (m memberCommand) add(ctx context.Context) error {
-	name := m.c.Args[0]
-	invitation, err := m.folder.Invite(ctx, name, m.c.Args[len(m.c.Args)-1])
+	name := m.settings.Args[0]
+	invitation, err := m.dir.Invite(ctx, name, m.settings.Args[len(m.settings.Args)-1])
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Err, "On %s, run 'holdfast-controller member join' with this as its input, and start the controller. It is secret.\n", name)
+	fmt.Fprintf(m.Err, "On %s, run 'holdfast-controller member join' with this invitation on standard input, then start the controller. Keep the invitation secret.\n", name)
 	fmt.Fprintln(m.Out, invitation)
 	return nil
 }
 
 func (m memberCommand) join() error {
-	name, err := m.folder.Join(m.In)
+	name, err := m.dir.Join(m.In)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Out, "This host is the controller %s from now on. Start it: systemctl enable --now holdfast-controller\n", name)
+	fmt.Fprintf(m.Out, "This host is now the controller %s. Start it with: systemctl enable --now holdfast-controller\n", name)
 	return nil
 }
 
 func (m memberCommand) remove(ctx context.Context) error {
-	if err := m.folder.Remove(ctx, m.c.Args[0]); err != nil {
+	if err := m.dir.Remove(ctx, m.settings.Args[0]); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Out, "The others go on without %s. Disable the controller there, and take it out of the clients' lists; then its folder %s can be removed.\n", m.c.Args[0], m.folder)
+	fmt.Fprintf(m.Out, "Member %s was removed. Disable the controller on that host and remove it from the clients' controller lists. You can then delete its directory %s.\n", m.settings.Args[0], m.dir)
 	return nil
 }
 
 func (m memberCommand) list(ctx context.Context) error {
-	all, err := m.folder.List(ctx)
+	members, err := m.dir.List(ctx)
 	if err != nil {
 		return err
 	}
 	w := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
-	for _, x := range all {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", x.Name, x.URL, x.State)
+	for _, member := range members {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", member.Name, member.URL, member.State)
 	}
 	return w.Flush()
 }
 
-func (m memberCommand) alone(ctx context.Context) error {
-	if err := m.folder.Alone(ctx, slog.New(slog.DiscardHandler)); err != nil {
+func (m memberCommand) forceNewCluster(ctx context.Context) error {
+	if err := m.dir.ForceNewCluster(ctx, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
-	fmt.Fprintln(m.Out, "This host is the only controller now. Start it. Remove the folder of the former ones before they are started again.")
+	fmt.Fprintln(m.Out, "This host is now the only controller. Start it. Delete the member directory on the former members before you start them again.")
 	return nil
 }

@@ -19,41 +19,42 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// order asks the running controller, by its socket, to move its database. The controller does the work
-// itself, so that it knows which database counts whatever becomes of the command. Its ports stay open
-// meanwhile: clients wait and are not refused.
-type order struct {
-	// Verb is move, init or dissolve.
+// controlRequest asks the running controller, over its control socket, to move its database. The controller
+// performs the move itself, so it knows which database is authoritative even if the command is killed. Its
+// listeners stay open during the move, so clients wait instead of being rejected.
+type controlRequest struct {
+	// Verb is "move", "init" or "dissolve".
 	Verb string `json:"verb"`
-	// To is the new database as the command's settings name it; for init the member's address.
+	// To is the new database according to the command's settings or, for "init", the member's address.
 	To    string `json:"to"`
 	Force bool   `json:"force"`
 
-	from net.Conn
+	conn net.Conn
 }
 
-// outcome answers an order.
-type outcome struct {
-	Done  string `json:"done"`
-	Error string `json:"error"`
+// controlResponse is the response to a controlRequest.
+type controlResponse struct {
+	Message string `json:"done"`
+	Error   string `json:"error"`
 }
 
-// movePatience bounds the time in which calls wait; the unit's watchdog allows no more.
-const movePatience = 35 * time.Second
+// moveTimeout limits how long API requests wait during a move. The systemd watchdog allows no more.
+const moveTimeout = 35 * time.Second
 
-// socketOf is in a folder of its own, which only the controller's user can enter.
-func socketOf(c *config.Controller) string {
+// socketPath returns the path of the control socket. It is in a dedicated directory that only the
+// controller's user can access.
+func socketPath(c *config.Controller) string {
 	return filepath.Join(filepath.Dir(c.DB.Path), "control", "socket")
 }
 
-// pausable is a controller whose database can be moved while it runs.
-type pausable struct {
+// supervisor runs a controller whose database can be moved at run time.
+type supervisor struct {
 	settings *config.Controller
-	// reload reads the settings anew.
+	// reload reads the settings again.
 	reload    func() (*config.Controller, error)
 	configure Configure
 	cfg       server.Config
-	orders    chan order
+	requests  chan controlRequest
 }
 
 // Configure builds the server's configuration from the settings.
@@ -64,57 +65,57 @@ type Configure func(*config.Controller, *slog.Logger, *slog.LevelVar) (server.Co
 // before a move.
 func Supervise(ctx context.Context, args []string, settings *config.Controller, cfg server.Config, configure Configure) error {
 	reload := func() (*config.Controller, error) { return Load(args) }
-	return (&pausable{settings: settings, reload: reload, configure: configure, cfg: cfg}).run(ctx)
+	return (&supervisor{settings: settings, reload: reload, configure: configure, cfg: cfg}).run(ctx)
 }
 
-func (p *pausable) run(ctx context.Context) error {
-	if p.settings.DB.InMemory {
-		return server.Run(ctx, p.cfg)
+func (s *supervisor) run(ctx context.Context) error {
+	if s.settings.DB.InMemory {
+		return server.Run(ctx, s.cfg)
 	}
-	if err := dbconfig.CheckLastUsed(ctx, p.settings); err != nil {
+	if err := dbconfig.CheckLastUsed(ctx, s.settings); err != nil {
 		return err
 	}
 	var ports server.Ports
 	defer ports.Close()
-	// Only a controller that has got the database takes the socket.
-	listen, ready := sync.OnceFunc(func() { p.listen(ctx) }), p.cfg.Ready
-	p.cfg.Ports, p.cfg.Ready, p.orders = &ports, func(addr string) { listen(); ready(addr) }, make(chan order)
+	// Only a controller that has acquired the database may take over the socket.
+	listen, ready := sync.OnceFunc(func() { s.listen(ctx) }), s.cfg.Ready
+	s.cfg.Ports, s.cfg.Ready, s.requests = &ports, func(addr string) { listen(); ready(addr) }, make(chan controlRequest)
 	for {
-		o, err := p.untilOrdered(ctx)
-		if o == nil || err != nil {
+		req, err := s.runUntilRequest(ctx)
+		if req == nil || err != nil {
 			return err
 		}
-		if err := p.carryOut(ctx, *o); err != nil {
+		if err := s.handle(ctx, *req); err != nil {
 			return err
 		}
 	}
 }
 
-// listen takes orders until the context ends.
-func (p *pausable) listen(ctx context.Context) {
-	path := socketOf(p.settings)
-	err := errors.Join(dbconfig.RecordLastUsed(p.settings), os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path))
+// listen accepts control requests until ctx is canceled.
+func (s *supervisor) listen(ctx context.Context) {
+	path := socketPath(s.settings)
+	err := errors.Join(dbconfig.RecordLastUsed(s.settings), os.MkdirAll(filepath.Dir(path), 0o700), os.RemoveAll(path))
 	var l net.Listener
 	if err == nil {
 		l, err = net.Listen("unix", path)
 	}
 	if err != nil {
-		p.cfg.Log.Info("the database cannot be moved while this controller runs", "why", err)
+		s.cfg.Log.Info("cannot open the control socket; the database cannot be moved while this controller is running", "err", err)
 		return
 	}
 	context.AfterFunc(ctx, func() { _ = l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			go p.receive(ctx, conn)
+			go s.receive(ctx, conn)
 		}
 	}()
 }
 
-func (p *pausable) receive(ctx context.Context, conn net.Conn) {
-	o := order{from: conn}
-	if json.NewDecoder(conn).Decode(&o) == nil {
+func (s *supervisor) receive(ctx context.Context, conn net.Conn) {
+	req := controlRequest{conn: conn}
+	if json.NewDecoder(conn).Decode(&req) == nil {
 		select {
-		case p.orders <- o:
+		case s.requests <- req:
 			return
 		case <-ctx.Done():
 		}
@@ -122,83 +123,84 @@ func (p *pausable) receive(ctx context.Context, conn net.Conn) {
 	_ = conn.Close() // nothing was written
 }
 
-// untilOrdered runs the controller, and gives the order that has ended it, if any.
-func (p *pausable) untilOrdered(ctx context.Context) (*order, error) {
+// runUntilRequest runs the controller and returns the control request that stopped it, if any.
+func (s *supervisor) runUntilRequest(ctx context.Context) (*controlRequest, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	ended := make(chan error)
-	go func() { ended <- server.Run(ctx, p.cfg) }()
+	done := make(chan error)
+	go func() { done <- server.Run(ctx, s.cfg) }()
 	select {
-	case err := <-ended:
+	case err := <-done:
 		return nil, err
-	case o := <-p.orders:
+	case req := <-s.requests:
 		stop()
-		if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
-			p.cfg.Log.Warn("close the database for its move", "err", err)
+		if err := <-done; err != nil && !errors.Is(err, context.Canceled) {
+			s.cfg.Log.Warn("failed to close the database before moving it", "err", err)
 		}
-		return &o, nil
+		return &req, nil
 	}
 }
 
-// carryOut answers an order, and prepares the next run with the database that counts then.
-func (p *pausable) carryOut(ctx context.Context, o order) error {
-	defer o.from.Close()
-	p.cfg.Log.Info("calls wait while the database is moved", "op", o.Verb)
-	work, cancel := context.WithTimeout(ctx, movePatience)
+// handle executes a request, sends the response, and configures the next run for the database that is then
+// authoritative.
+func (s *supervisor) handle(ctx context.Context, req controlRequest) error {
+	defer req.conn.Close()
+	s.cfg.Log.Info("moving the database; API requests are paused", "op", req.Verb)
+	moveCtx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
-	var out outcome
+	var resp controlResponse
 	var err error
-	if out.Done, err = p.obey(work, o); err != nil {
-		p.cfg.Log.Error("the database was not moved", "err", err)
-		out.Error = err.Error()
+	if resp.Message, err = s.execute(moveCtx, req); err != nil {
+		s.cfg.Log.Error("database move failed", "err", err)
+		resp.Error = err.Error()
 		if f, ok := apierror.As(err); ok {
-			out.Error += "\n  " + f.Correction
+			resp.Error += "\n  " + f.Correction
 		}
-		if work.Err() != nil {
-			out.Error += "\n  Calls cannot wait any longer. Stop the controller, and use 'db export' and 'db import'."
+		if moveCtx.Err() != nil {
+			resp.Error += "\n  API requests cannot be paused any longer. Stop the controller, and use 'db export' and 'db import'."
 		}
 	}
-	_ = json.NewEncoder(o.from).Encode(out) // the command may be gone
-	cfg, err := p.configure(p.settings, p.cfg.Log, p.cfg.Level)
-	cfg.Recent, cfg.Ready, cfg.Ports, cfg.Resumed = p.cfg.Recent, p.cfg.Ready, p.cfg.Ports, true
-	p.cfg = cfg
+	_ = json.NewEncoder(req.conn).Encode(resp) // the client may have exited
+	cfg, err := s.configure(s.settings, s.cfg.Log, s.cfg.Level)
+	cfg.Recent, cfg.Ready, cfg.Ports, cfg.Resumed = s.cfg.Recent, s.cfg.Ready, s.cfg.Ports, true
+	s.cfg = cfg
 	return errors.Join(ctx.Err(), err)
 }
 
-func (p *pausable) obey(ctx context.Context, o order) (string, error) {
-	switch o.Verb {
+func (s *supervisor) execute(ctx context.Context, req controlRequest) (string, error) {
+	switch req.Verb {
 	case "init":
-		return dbconfig.InitMembers(ctx, p.settings, o.To)
+		return dbconfig.InitMembers(ctx, s.settings, req.To)
 	case "dissolve":
-		return dbconfig.DissolveMembers(ctx, p.settings)
+		return dbconfig.DissolveMembers(ctx, s.settings)
 	case "move":
-		next, err := p.reload()
+		next, err := s.reload()
 		if err != nil {
 			return "", err
 		}
-		return dbconfig.Move(ctx, p.settings, next, o.To, o.Force)
+		return dbconfig.Move(ctx, s.settings, next, req.To, req.Force)
 	}
-	return "", fmt.Errorf("the running controller cannot %q; restart it", o.Verb)
+	return "", fmt.Errorf("the running controller does not support %q; restart it", req.Verb)
 }
 
-var errNotRunning = errors.New("no controller runs on this host")
+var errNotRunning = errors.New("no controller is running on this host")
 
-// give has this host's controller carry an order out, and prints what it has done. It is errNotRunning
-// where there is no controller.
-func (o order) give(ctx context.Context, c *config.Controller, w io.Writer) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", socketOf(c))
+// send sends the request to the controller on this host and prints the result. It returns errNotRunning if
+// there is no controller.
+func (req controlRequest) send(ctx context.Context, c *config.Controller, w io.Writer) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", socketPath(c))
 	if err != nil {
 		return fmt.Errorf("%w (%v)", errNotRunning, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	var out outcome
-	if err := errors.Join(json.NewEncoder(conn).Encode(o), json.NewDecoder(conn).Decode(&out)); err != nil {
-		return fmt.Errorf("it is not known whether the database was moved; repeat the command once the controller runs: %w", err)
+	var resp controlResponse
+	if err := errors.Join(json.NewEncoder(conn).Encode(req), json.NewDecoder(conn).Decode(&resp)); err != nil {
+		return fmt.Errorf("cannot determine whether the database was moved; run the command again once the controller is running: %w", err)
 	}
-	if out.Error != "" {
-		return fmt.Errorf("the controller goes on with the database that it had: %s", out.Error)
+	if resp.Error != "" {
+		return fmt.Errorf("the controller continues to use its current database: %s", resp.Error)
 	}
-	_, err = fmt.Fprintln(w, out.Done)
+	_, err = fmt.Fprintln(w, resp.Message)
 	return err
 }

@@ -1,12 +1,12 @@
-// Package adopt turns the database of a LINSTOR cluster into one of Holdfast.
+// Package adopt converts the database of a LINSTOR cluster into a Holdfast database, and back.
 //
-// LINSTOR's program linstor-database writes the same JSON document whatever database it uses:
-// tables with rows. Names are there in capitals, which are the keys, and as users wrote them.
-// Identities, DRBD's numbers and secrets stay what they are, so that the volumes that are in
-// use on the nodes fit what the new database says.
+// LINSTOR's linstor-database tool writes the same JSON document, a list of tables with their rows, for every
+// database backend. Each name appears twice: in upper case, which is the key, and as the user spelled it. The
+// conversion preserves UUIDs, DRBD numbers and secrets, so that the volumes in use on the nodes match the new
+// database.
 //
-// Invariant: nothing is left out silently. What is not taken over is among the findings, with the
-// reason and what to do about it.
+// Invariant: nothing is dropped silently. Everything that is not converted is reported as a Finding, with the
+// reason and the remedy.
 package adopt
 
 import (
@@ -23,104 +23,104 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Finding is something that is not, or not exactly, taken over.
+// Finding describes something that cannot be converted, or cannot be converted exactly.
 type Finding struct {
-	// Object names what it is about, such as "resource 'db' on node 'n1'".
+	// Object names the affected object, such as "resource 'db' on node 'n1'".
 	Object string
-	Why    string
-	// Do says what an administrator can do about it; empty where nothing is needed.
-	Do string
-	// Blocks tells that data would be out of reach afterwards, so that the cluster must not change hands.
-	Blocks bool
+	Reason string
+	// Remedy says what an administrator can do. It is empty if no action is needed.
+	Remedy string
+	// Blocking means that data would become inaccessible, so the cluster must not be migrated.
+	Blocking bool
 }
 
-// Blocked is an error for the first finding that blocks; nil if there is none.
-func Blocked(findings []Finding) error {
-	i := slices.IndexFunc(findings, func(f Finding) bool { return f.Blocks })
+// CheckBlocking returns an error for the first blocking finding, or nil if there is none.
+func CheckBlocking(findings []Finding) error {
+	i := slices.IndexFunc(findings, func(f Finding) bool { return f.Blocking })
 	if i < 0 {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidRequest, "The cluster cannot change hands.").Because("%s: %s", findings[i].Object, findings[i].Why).Fix("%s", findings[i].Do)
+	return apierror.New(v1.FailInvalidRequest, "The cluster cannot be migrated.").Because("%s: %s", findings[i].Object, findings[i].Reason).Fix("%s", findings[i].Remedy)
 }
 
-// layerFindings tells of layers whose devices one product cannot take from the other.
+// layerFindings reports layers whose devices cannot be migrated between LINSTOR and Holdfast.
 func layerFindings(object string, stack []v1.LayerType) (out []Finding) {
 	for _, l := range stack {
 		if l != v1.LayerTypeDrbd && l != v1.LayerTypeLuks && l != v1.LayerTypeStorage {
-			out = append(out, Finding{Object: object, Why: "its layer " + string(l) + " cannot be handed over",
-				Do: "Move its data to a replica without that layer first.", Blocks: true})
+			out = append(out, Finding{Object: object, Reason: "its layer " + string(l) + " cannot be migrated",
+				Remedy: "Move its data to a replica without that layer first.", Blocking: true})
 		}
 	}
 	return out
 }
 
-// String puts a finding into one sentence.
+// String formats the finding as a single line.
 func (f Finding) String() string {
-	text := f.Object + ": " + f.Why + "."
-	if f.Do != "" {
-		text += " " + f.Do
+	text := f.Object + ": " + f.Reason + "."
+	if f.Remedy != "" {
+		text += " " + f.Remedy
 	}
 	return printable(text)
 }
 
-// printable keeps the control characters of a database from a terminal.
+// printable strips control characters, so that text from a database is safe to print on a terminal.
 func printable(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }
 
-// Dump is a database of LINSTOR.
+// Dump is an exported LINSTOR database.
 type Dump struct {
 	Version  string      `json:"linstor_version"`
 	Exported int64       `json:"export_timestamp_ms"`
 	Tables   []DumpTable `json:"tables"`
 }
 
-// DumpTable is a table of LINSTOR; each row is a JSON object by the lower-case names of its columns.
+// DumpTable is a LINSTOR table. Each row is a JSON object keyed by lower-case column names.
 type DumpTable struct {
 	Name string            `json:"name"`
 	Data []json.RawMessage `json:"data"`
 }
 
-// Read reads a database that linstor-database has exported.
+// Read parses a database that was exported by linstor-database.
 func Read(r io.Reader) (*Dump, error) {
 	d := &Dump{}
 	dec := json.NewDecoder(r)
 	if err := dec.Decode(d); err != nil {
-		return nil, refuse("it is not a complete JSON document: %v", err)
+		return nil, invalidDump("it is not a complete JSON document: %v", err)
 	}
 	if dec.More() {
-		return nil, refuse("something follows after the document")
+		return nil, invalidDump("unexpected data follows the document")
 	}
 	if d.Version = printable(d.Version); d.Version == "" {
-		return nil, refuse("field 'linstor_version' is missing")
+		return nil, invalidDump("field 'linstor_version' is missing")
 	}
 	return d, nil
 }
 
-func refuse(why string, args ...any) error {
-	return apierror.New(v1.FailInvalidDbExportFile, "The file cannot be taken over; nothing was changed.").Because("%s", printable(fmt.Sprintf(why, args...))).
-		Fix("Use a file that 'linstor-database export-db FILE' of LINSTOR has written, unchanged and complete.")
+func invalidDump(reason string, args ...any) error {
+	return apierror.New(v1.FailInvalidDbExportFile, "The file cannot be imported; nothing was changed.").Because("%s", printable(fmt.Sprintf(reason, args...))).
+		Fix("Use a complete, unmodified file written by LINSTOR's 'linstor-database export-db FILE'.")
 }
 
-// known is the version of LINSTOR whose databases were compared with its answers.
-const known = "1.33"
+// testedVersion is the LINSTOR version for which the conversion was verified against LINSTOR's API responses.
+const testedVersion = "1.33"
 
-// Convert writes all that a dump says into an empty cluster. Findings are sorted by their
-// objects. An error means that the dump contradicts itself.
+// Convert writes the contents of a dump into an empty cluster. The findings are sorted by object. An error
+// means that the dump is inconsistent.
 func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
-	t, err := tablesOf(d)
+	t, err := parseTables(d)
 	if err != nil {
 		return nil, err
 	}
 	if err := t.check(); err != nil {
 		return nil, err
 	}
-	c := &conversion{tables: t, tx: tx, names: namesOf(t), props: propsOf(t)}
-	if !strings.HasPrefix(d.Version, known+".") {
-		c.find("LINSTOR "+d.Version, "what it keeps was compared with what Holdfast reads for version "+known+" only",
-			"Look well at what 'linstor controller compare' says before you agree; updating LINSTOR to "+known+" first is safer.")
+	c := &conversion{tables: t, tx: tx, names: displayNamesOf(t), props: propsOf(t)}
+	if !strings.HasPrefix(d.Version, testedVersion+".") {
+		c.addFinding("LINSTOR "+d.Version, "the conversion has been verified for version "+testedVersion+" only",
+			"Review the output of 'linstor controller compare' carefully before you confirm. It is safer to upgrade LINSTOR to "+testedVersion+" first.")
 	}
-	for _, step := range []func() error{c.controller, c.nodes, c.pools, c.groups, c.definitions, c.resources, c.connections, c.others} {
+	for _, step := range []func() error{c.controller, c.nodes, c.pools, c.groups, c.definitions, c.resources, c.connections, c.miscObjects} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -129,30 +129,30 @@ func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
 	return c.findings, nil
 }
 
-// conversion is the state of one Convert.
+// conversion holds the state of a call to Convert.
 type conversion struct {
 	*tables
 	tx    *model.Tx
-	names names
-	// props has the properties by the path of their object, such as /NODES/N1.
+	names displayNames
+	// props holds the properties by the path of their object, such as /NODES/N1.
 	props    map[string]map[string]string
 	findings []Finding
 }
 
-func (c *conversion) find(object, why, do string) {
-	c.findings = append(c.findings, Finding{Object: object, Why: why, Do: do})
+func (c *conversion) addFinding(object, reason, remedy string) {
+	c.findings = append(c.findings, Finding{Object: object, Reason: reason, Remedy: remedy})
 }
 
-// contradiction is a row that refers to one that is not there.
-func contradiction(what, name string) error {
-	return refuse("it names %s '%s', which it does not have", what, name)
+// danglingReference returns the error for a row that refers to a missing row.
+func danglingReference(kind, name string) error {
+	return invalidDump("it refers to %s '%s', which does not exist", kind, name)
 }
 
-// names gives the spelling of users for each key.
-type names struct{ nodes, pools, groups, definitions map[string]string }
+// displayNames maps LINSTOR's upper-case keys to the names as users spelled them.
+type displayNames struct{ nodes, pools, groups, definitions map[string]string }
 
-func namesOf(t *tables) names {
-	n := names{nodes: map[string]string{}, pools: map[string]string{}, groups: map[string]string{}, definitions: map[string]string{}}
+func displayNamesOf(t *tables) displayNames {
+	n := displayNames{nodes: map[string]string{}, pools: map[string]string{}, groups: map[string]string{}, definitions: map[string]string{}}
 	for _, r := range t.Nodes {
 		n.nodes[r.Key] = r.Name
 	}
@@ -181,7 +181,7 @@ func propsOf(t *tables) map[string]map[string]string {
 	return out
 }
 
-// sortedKeys gives the same order every time.
+// sortedKeys returns the keys of m in sorted order.
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-func quoted(kind, name string) string { return fmt.Sprintf("%s '%s'", kind, name) }
+func describe(kind, name string) string { return fmt.Sprintf("%s '%s'", kind, name) }

@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// adopted takes over a database with everything that LINSTOR can hold.
-func adopted(t *testing.T) (*model.World, []adopt.Finding) {
+// adoptFixture converts a database that contains every kind of LINSTOR object.
+func adoptFixture(t *testing.T) (*model.World, []adopt.Finding) {
 	t.Helper()
 	f, err := os.Open("testdata/linstor-1.33.3.json")
 	if err != nil {
@@ -41,44 +41,44 @@ func adopted(t *testing.T) (*model.World, []adopt.Finding) {
 	return tx.Commit(1), findings
 }
 
-// TestAnswersAreThoseOfLinstor: asked the same, the cluster that was taken over answers as
-// LINSTOR did, in all that the database holds.
-func TestAnswersAreThoseOfLinstor(t *testing.T) {
-	w, _ := adopted(t)
+// TestResponsesMatchLinstor checks that the adopted cluster responds to API requests as LINSTOR did, for all
+// data that is stored in the database.
+func TestResponsesMatchLinstor(t *testing.T) {
+	w, _ := adoptFixture(t)
 	data, err := os.ReadFile("testdata/linstor-1.33.3.answers.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var answers map[string]any
-	if err := json.Unmarshal(data, &answers); err != nil {
+	var responses map[string]any
+	if err := json.Unmarshal(data, &responses); err != nil {
 		t.Fatal(err)
 	}
-	for call, want := range answers {
-		t.Run(strings.TrimLeft(strings.NewReplacer("/", "-", "?", "-").Replace(call), "-"), func(t *testing.T) {
-			for _, d := range lacks("", want, ask(t, w, call)) {
+	for request, want := range responses {
+		t.Run(strings.TrimLeft(strings.NewReplacer("/", "-", "?", "-").Replace(request), "-"), func(t *testing.T) {
+			for _, d := range missingFrom("", want, get(t, w, request)) {
 				t.Error(d)
 			}
 		})
 	}
 }
 
-// ask makes a reading call.
-func ask(t *testing.T, w *model.World, call string) any {
+// get performs a GET request and returns the decoded response.
+func get(t *testing.T, w *model.World, request string) any {
 	t.Helper()
-	u, err := url.Parse(call)
+	u, err := url.Parse(request)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range all.Routes() {
-		params, ok := matches(r.Path, u.Path)
+		params, ok := matchRoute(r.Path, u.Path)
 		if r.Method != "GET" || !ok || r.Read == nil {
 			continue
 		}
-		answer, err := r.Read(w, &routes.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})
+		response, err := r.Read(w, &routes.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := json.Marshal(answer)
+		text, err := json.Marshal(response)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,11 +88,11 @@ func ask(t *testing.T, w *model.World, call string) any {
 		}
 		return out
 	}
-	t.Fatalf("there is no call GET %s", call)
+	t.Fatalf("no route for GET %s", request)
 	return nil
 }
 
-func matches(route, path string) (map[string]string, bool) {
+func matchRoute(route, path string) (map[string]string, bool) {
 	a, b, params := strings.Split(route, "/"), strings.Split(path, "/"), map[string]string{}
 	if len(a) != len(b) {
 		return nil, false
@@ -107,37 +107,38 @@ func matches(route, path string) (map[string]string, bool) {
 	return params, true
 }
 
-// lacks lists what an answer lacks of another one. Lists of objects are compared by names.
-func lacks(at string, want, have any) []string {
+// missingFrom lists the parts of want that are missing or different in have. Objects in lists are matched by
+// label.
+func missingFrom(path string, want, have any) []string {
 	switch want := want.(type) {
 	case map[string]any:
 		got, _ := have.(map[string]any)
 		var out []string
 		for k, v := range want {
-			out = append(out, lacks(at+"."+k, v, got[k])...)
+			out = append(out, missingFrom(path+"."+k, v, got[k])...)
 		}
 		return out
 	case []any:
 		got, _ := have.([]any)
 		var out []string
 		for i, v := range want {
-			out = append(out, lacks(fmt.Sprintf("%s[%s]", at, label(v, i)), v, same(got, v, i))...)
+			out = append(out, missingFrom(fmt.Sprintf("%s[%s]", path, label(v, i)), v, findMatching(got, v, i))...)
 		}
 		if len(got) != len(want) {
-			out = append(out, fmt.Sprintf("%s has %d, not %d", at, len(got), len(want)))
+			out = append(out, fmt.Sprintf("%s has %d elements, want %d", path, len(got), len(want)))
 		}
 		return out
 	}
 	if have == nil && want == false {
-		return nil // left out
+		return nil // false values are omitted
 	}
 	if !strings.EqualFold(fmt.Sprint(want), fmt.Sprint(have)) {
-		return []string{fmt.Sprintf("%s is %v, not %v", at, have, want)}
+		return []string{fmt.Sprintf("%s = %v, want %v", path, have, want)}
 	}
 	return nil
 }
 
-// label names an element of a list by what tells it from others.
+// label returns a string that identifies an element within its list.
 func label(v any, index int) string {
 	o, ok := v.(map[string]any)
 	if !ok {
@@ -152,7 +153,7 @@ func label(v any, index int) string {
 	return strings.Join(parts, "/")
 }
 
-func same(list []any, v any, index int) any {
+func findMatching(list []any, v any, index int) any {
 	if _, ok := v.(map[string]any); !ok {
 		if index < len(list) {
 			return list[index]
@@ -166,72 +167,73 @@ func same(list []any, v any, index int) any {
 	return list[i]
 }
 
-// both gives the same number wherever a field is.
-func both(t *testing.T, text, field string) string {
+// duplicateNumber sets every occurrence of a numeric field to the same value.
+func duplicateNumber(t *testing.T, text, field string) string {
 	t.Helper()
 	return regexp.MustCompile(regexp.QuoteMeta(field)+`[0-9]+`).ReplaceAllString(text, field+"3")
 }
 
-func TestSecretsComeAlong(t *testing.T) {
-	w, _ := adopted(t)
+func TestSecretsAreConverted(t *testing.T) {
+	w, _ := adoptFixture(t)
 	key, err := masterkey.Unlock(*w.Crypt(), "test-master-passphrase")
 	if err != nil {
 		t.Fatal(err)
 	}
 	r, _ := w.Resources.Get("secrets", "n1")
 	if got, err := key.Decrypt(r.Volumes[0].Key); err != nil || got != "test-volume-passphrase" {
-		t.Errorf("the volume's passphrase is %q, %v", got, err)
+		t.Errorf("volume passphrase = %q, %v", got, err)
 	}
 	if d, _ := w.Definitions.Get("db"); d.DRBD.Secret != "VC0a7B0MVC7CEJ6KafRp" {
-		t.Errorf("DRBD's secret is %q", d.DRBD.Secret)
+		t.Errorf("DRBD secret = %q", d.DRBD.Secret)
 	}
 	s3, _ := w.Remotes.Get("offsite")
 	if got, err := key.Decrypt(s3.SecretKey); err != nil || got != "test-secret-key" {
-		t.Errorf("the remote's secret is %q, %v", got, err)
+		t.Errorf("secret key of the remote = %q, %v", got, err)
 	}
 }
 
-// TestFindings: what is not taken over is told, each with its reason.
+// TestFindings checks that everything that is not converted is reported with a reason.
 func TestFindings(t *testing.T) {
-	_, findings := adopted(t)
+	_, findings := adoptFixture(t)
 	var got []string
 	for _, f := range findings {
 		got = append(got, f.String())
 	}
 	want := []string{
-		"resource 'doomed' on node 'Delta': LINSTOR was deleting it; here it is an ordinary replica again. Delete it again with 'resource delete Delta doomed'.",
-		"resource 'going' on node 'n1': LINSTOR was deleting it; here it is an ordinary replica again. Delete it again with 'resource delete n1 going'.",
-		"resource 'lun' on node 'n1': its storage pool is shared without external locking. Move its data to a pool that lvmlockd guards first.",
+		"resource 'doomed' on node 'Delta': LINSTOR was deleting it; it is imported as a regular replica. Delete it again with 'resource delete Delta doomed'.",
+		"resource 'going' on node 'n1': LINSTOR was deleting it; it is imported as a regular replica. Delete it again with 'resource delete n1 going'.",
+		"resource 'lun' on node 'n1': its storage pool is shared without external locking. Move its data to a pool that is protected by lvmlockd first.",
 		"resource 'lun' on node 'n2': it shares its volumes with node 'n1'. Delete the inactive replica first, and add it again afterwards.",
-		"resource 'web01' on node 'n3': LINSTOR was deleting it; here it is an ordinary replica again. Delete it again with 'resource delete n3 web01'.",
-		"resource definition 'going': LINSTOR was deleting, restoring or cloning it; here it is what its replicas are. Look at it with 'resource list -r going', and delete it if it is not needed.",
+		"resource 'web01' on node 'n3': LINSTOR was deleting it; it is imported as a regular replica. Delete it again with 'resource delete n3 web01'.",
+		"resource definition 'going': LINSTOR was deleting, restoring or cloning it; it is imported with its current replicas. Check it with 'resource list -r going', and delete it if it is not needed.",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("findings (-want +got):\n%s", diff)
 	}
 }
 
-// TestRefused: half a document and what contradicts itself change nothing, and say why.
-func TestRefused(t *testing.T) {
-	good, err := os.ReadFile("testdata/linstor-1.33.3.json")
+// TestInvalidDumpIsRejected checks that truncated and inconsistent dumps are rejected with a cause and a
+// correction.
+func TestInvalidDumpIsRejected(t *testing.T) {
+	valid, err := os.ReadFile("testdata/linstor-1.33.3.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"nothing":                  {"", "no complete JSON"},
-		"half":                     {string(good[:len(good)/2]), "not a complete JSON document"},
-		"something else":           {`{"format":"x"}`, "linstor_version"},
+		"empty":                    {"", "not a complete JSON document"},
+		"truncated":                {string(valid[:len(valid)/2]), "not a complete JSON document"},
+		"other format":             {`{"format":"x"}`, "linstor_version"},
 		"no tables":                {`{"linstor_version":"1"}`, "no table NODES"},
-		"twice":                    {string(good) + string(good), "something follows"},
-		"a number that is text":    {strings.Replace(string(good), `"vlm_size":65536`, `"vlm_size":"much"`, 1), "table VOLUME_DEFINITIONS"},
-		"a pool that is not there": {strings.Replace(string(good), `"pool_name":"SAN","pool_dsp_name"`, `"pool_name":"SAM","pool_dsp_name"`, 1), "'SAN'"},
-		"a group that is not there": {strings.Replace(string(good), `"resource_group_name":"BASIC","resource_group_dsp_name"`,
+		"two documents":            {string(valid) + string(valid), "unexpected data follows"},
+		"string instead of number": {strings.Replace(string(valid), `"vlm_size":65536`, `"vlm_size":"much"`, 1), "table VOLUME_DEFINITIONS"},
+		"missing pool":             {strings.Replace(string(valid), `"pool_name":"SAN","pool_dsp_name"`, `"pool_name":"SAM","pool_dsp_name"`, 1), "'SAN'"},
+		"missing group": {strings.Replace(string(valid), `"resource_group_name":"BASIC","resource_group_dsp_name"`,
 			`"resource_group_name":"BASE","resource_group_dsp_name"`, 1), "'BASIC'"},
-		"a table less":             {strings.Replace(string(good), `"name":"LAYER_STORAGE_VOLUMES"`, `"name":"LAYER_ST"`, 1), "no table LAYER_STORAGE_VOLUMES"},
-		"a size below zero":        {strings.Replace(string(good), `"vlm_size":65536`, `"vlm_size":-5`, 1), "size of -5 KiB"},
-		"a replica on no node":     {strings.Replace(string(good), `"node_name":"N1","node_dsp_name"`, `"node_name":"N9","node_dsp_name"`, 1), "node 'N1'"},
-		"a minor number for two":   {both(t, string(good), `"vlm_minor_nr":`), "minor number"},
-		"a node id for two copies": {both(t, string(good), `"node_id":`), "node id"},
+		"missing table":           {strings.Replace(string(valid), `"name":"LAYER_STORAGE_VOLUMES"`, `"name":"LAYER_ST"`, 1), "no table LAYER_STORAGE_VOLUMES"},
+		"negative size":           {strings.Replace(string(valid), `"vlm_size":65536`, `"vlm_size":-5`, 1), "size of -5 KiB"},
+		"replica on unknown node": {strings.Replace(string(valid), `"node_name":"N1","node_dsp_name"`, `"node_name":"N9","node_dsp_name"`, 1), "node 'N1'"},
+		"duplicate minor number":  {duplicateNumber(t, string(valid), `"vlm_minor_nr":`), "minor number"},
+		"duplicate node ID":       {duplicateNumber(t, string(valid), `"node_id":`), "node ID"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, err := adopt.Read(strings.NewReader(c.text))
@@ -239,7 +241,7 @@ func TestRefused(t *testing.T) {
 				_, err = adopt.Convert(d, model.NewWorld().Begin(model.Env{}))
 			}
 			f, ok := apierror.As(err)
-			if !ok || f.Correction == "" || !strings.Contains(f.Cause, strings.TrimPrefix(c.want, "no complete JSON")) {
+			if !ok || f.Correction == "" || !strings.Contains(f.Cause, c.want) {
 				t.Errorf("%v", err)
 			}
 		})

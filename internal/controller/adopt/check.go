@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// check refuses tables whose rows contradict each other: what is wrong there would become an order to
-// the nodes.
+// check rejects inconsistent tables, whose errors would otherwise end up in instructions to the nodes.
 func (t *tables) check() error {
 	if err := t.checkFields(); err != nil {
 		return err
@@ -21,12 +20,12 @@ func (t *tables) check() error {
 	}
 	for _, r := range t.Resources {
 		if !nodes[r.Node] {
-			return contradiction("node", r.Node)
+			return danglingReference("node", r.Node)
 		}
 	}
 	for _, r := range t.VolumeDefinitions {
 		if r.SizeKiB <= 0 {
-			return refuse("volume %d of resource '%s' has a size of %d KiB", r.Number, r.Resource, r.SizeKiB)
+			return invalidDump("volume %d of resource '%s' has a size of %d KiB", r.Number, r.Resource, r.SizeKiB)
 		}
 	}
 	return cmp.Or(t.checkVolumes(), t.checkKeys(), t.checkMinors(), t.checkNodeIDs(), t.checkPorts())
@@ -38,8 +37,8 @@ func (t *tables) checkMinors() error {
 		if r.Snapshot != "" || r.Minor == nil {
 			continue
 		}
-		if other, has := taken[*r.Minor]; has {
-			return refuse("the resources '%s' and '%s' both have DRBD's minor number %d", other, r.Resource, *r.Minor)
+		if other, ok := taken[*r.Minor]; ok {
+			return invalidDump("resources '%s' and '%s' both have DRBD minor number %d", other, r.Resource, *r.Minor)
 		}
 		taken[*r.Minor] = r.Resource
 	}
@@ -47,36 +46,36 @@ func (t *tables) checkMinors() error {
 }
 
 func (t *tables) checkNodeIDs() error {
-	of := t.layersByID()
+	layersByID := t.layersByID()
 	type id struct {
 		resource string
 		number   int
 	}
 	taken := map[id]string{}
 	for _, r := range t.DRBDResources {
-		at := of[r.ID]
-		if at.Resource == "" || at.Snapshot != "" || at.Suffix != "" {
+		layer := layersByID[r.ID]
+		if layer.Resource == "" || layer.Snapshot != "" || layer.Suffix != "" {
 			continue
 		}
-		mine := id{at.Resource, r.NodeID}
-		if other, has := taken[mine]; has {
-			return refuse("resource '%s' has DRBD's node id %d on both '%s' and '%s'", at.Resource, r.NodeID, other, at.Node)
+		nodeID := id{layer.Resource, r.NodeID}
+		if other, ok := taken[nodeID]; ok {
+			return invalidDump("resource '%s' has DRBD node ID %d on both '%s' and '%s'", layer.Resource, r.NodeID, other, layer.Node)
 		}
-		taken[mine] = at.Node
+		taken[nodeID] = layer.Node
 	}
 	return nil
 }
 
-// checkFields holds what becomes a name of a device or a file to the rules of the API.
+// checkFields applies the API's validation rules to the fields that become part of device or file names.
 func (t *tables) checkFields() error {
 	return cmp.Or(
-		each("NODES", t.Nodes, func(r nodeRow) *apierror.Error { return name.CheckNode(r.Name) }),
-		each("NODE_NET_INTERFACES", t.Interfaces, func(r interfaceRow) *apierror.Error { return name.CheckAddress(r.Address) }),
-		each("STOR_POOL_DEFINITIONS", t.PoolDefinitions, func(r poolDefRow) *apierror.Error { return name.CheckStoragePool(r.Name) }),
-		each("RESOURCE_GROUPS", t.Groups, func(r groupRow) *apierror.Error { return name.CheckResourceGroup(r.Name) }),
-		each("FILES", t.Files, func(r externalFileRow) *apierror.Error { return name.CheckExternalFile(r.Path) }),
-		each("LAYER_DRBD_RESOURCES", t.DRBDResources, func(r drbdRow) *apierror.Error { return name.CheckNodeID(r.NodeID) }),
-		each("RESOURCE_DEFINITIONS", t.Definitions, func(r definitionRow) *apierror.Error {
+		checkRows("NODES", t.Nodes, func(r nodeRow) *apierror.Error { return name.CheckNode(r.Name) }),
+		checkRows("NODE_NET_INTERFACES", t.Interfaces, func(r interfaceRow) *apierror.Error { return name.CheckAddress(r.Address) }),
+		checkRows("STOR_POOL_DEFINITIONS", t.PoolDefinitions, func(r poolDefRow) *apierror.Error { return name.CheckStoragePool(r.Name) }),
+		checkRows("RESOURCE_GROUPS", t.Groups, func(r groupRow) *apierror.Error { return name.CheckResourceGroup(r.Name) }),
+		checkRows("FILES", t.Files, func(r externalFileRow) *apierror.Error { return name.CheckExternalFile(r.Path) }),
+		checkRows("LAYER_DRBD_RESOURCES", t.DRBDResources, func(r drbdRow) *apierror.Error { return name.CheckNodeID(r.NodeID) }),
+		checkRows("RESOURCE_DEFINITIONS", t.Definitions, func(r definitionRow) *apierror.Error {
 			if r.Snapshot != "" {
 				return name.CheckSnapshot(r.SnapshotName)
 			}
@@ -84,44 +83,44 @@ func (t *tables) checkFields() error {
 		}))
 }
 
-func each[T any](table string, rows []T, check func(T) *apierror.Error) error {
+func checkRows[T any](table string, rows []T, check func(T) *apierror.Error) error {
 	for i, r := range rows {
 		if f := check(r); f != nil {
-			return refuse("row %d of table %s: %s", i, table, strings.TrimSpace(f.Message+" "+f.Cause))
+			return invalidDump("row %d of table %s: %s", i, table, strings.TrimSpace(f.Message+" "+f.Cause))
 		}
 	}
 	return nil
 }
 
-// checkVolumes wants a replica and exactly one definition for each volume.
+// checkVolumes verifies that each volume has a replica and exactly one volume definition.
 func (t *tables) checkVolumes() error {
-	replicas, definitions := map[place]bool{}, map[volumeKey]int{}
+	replicas, definitions := map[location]bool{}, map[volumeKey]int{}
 	for _, r := range t.Resources {
-		replicas[place{r.Node, r.Resource, r.Snapshot}] = true
+		replicas[location{r.Node, r.Resource, r.Snapshot}] = true
 	}
 	for _, r := range t.VolumeDefinitions {
 		definitions[volumeKey{r.Resource + "/" + r.Snapshot, r.Number}]++
 	}
 	for _, r := range t.Volumes {
-		if !replicas[place{r.Node, r.Resource, r.Snapshot}] {
-			return refuse("node '%s' has a volume of resource '%s', but not the resource", r.Node, r.Resource)
+		if !replicas[location{r.Node, r.Resource, r.Snapshot}] {
+			return invalidDump("node '%s' has a volume of resource '%s', but not the resource", r.Node, r.Resource)
 		}
 		if n := definitions[volumeKey{r.Resource + "/" + r.Snapshot, r.Number}]; n != 1 {
-			return refuse("volume %d of resource '%s' has %d definitions", r.Number, r.Resource, n)
+			return invalidDump("volume %d of resource '%s' has %d definitions", r.Number, r.Resource, n)
 		}
 	}
 	return nil
 }
 
-// checkKeys wants a key for each encrypted volume with a disk.
+// checkKeys verifies that each encrypted diskful volume has a key.
 func (t *tables) checkKeys() error {
-	needed, keys := map[place]int{}, map[int64]int{}
+	needed, keys := map[location]int{}, map[int64]int{}
 	for _, r := range t.Volumes {
-		needed[place{r.Node, r.Resource, r.Snapshot}]++
+		needed[location{r.Node, r.Resource, r.Snapshot}]++
 	}
 	for _, r := range t.Resources {
 		if r.Flags&resourceDiskless != 0 {
-			delete(needed, place{r.Node, r.Resource, r.Snapshot})
+			delete(needed, location{r.Node, r.Resource, r.Snapshot})
 		}
 	}
 	for _, r := range t.LUKSVolumes {
@@ -130,38 +129,38 @@ func (t *tables) checkKeys() error {
 		}
 	}
 	for _, r := range t.Layers {
-		if r.Kind == string(v1.LayerTypeLuks) && r.Suffix == "" && keys[r.ID] < needed[place{r.Node, r.Resource, r.Snapshot}] {
-			return refuse("resource '%s' on node '%s' is encrypted, and a key is missing", r.Resource, r.Node)
+		if r.Kind == string(v1.LayerTypeLuks) && r.Suffix == "" && keys[r.ID] < needed[location{r.Node, r.Resource, r.Snapshot}] {
+			return invalidDump("resource '%s' on node '%s' is encrypted, but a key is missing", r.Resource, r.Node)
 		}
 	}
 	return nil
 }
 
 func (t *tables) checkPorts() error {
-	of, taken := t.layersByID(), map[volumeKey]string{}
+	layersByID, taken := t.layersByID(), map[volumeKey]string{}
 	for _, r := range t.DRBDResources {
-		at := of[r.ID]
-		ports, err := list[[]int](r.Ports)
+		layer := layersByID[r.ID]
+		ports, err := parseList[[]int](r.Ports)
 		if err != nil {
 			return err
 		}
 		for _, port := range ports {
-			if at.Snapshot != "" || port <= 0 {
+			if layer.Snapshot != "" || port <= 0 {
 				continue
 			}
-			if other, has := taken[volumeKey{at.Node, port}]; has && other != at.Resource {
-				return refuse("the resources '%s' and '%s' both have port %d on node '%s'", other, at.Resource, port, at.Node)
+			if other, ok := taken[volumeKey{layer.Node, port}]; ok && other != layer.Resource {
+				return invalidDump("resources '%s' and '%s' both have port %d on node '%s'", other, layer.Resource, port, layer.Node)
 			}
-			taken[volumeKey{at.Node, port}] = at.Resource
+			taken[volumeKey{layer.Node, port}] = layer.Resource
 		}
 	}
 	return nil
 }
 
 func (t *tables) layersByID() map[int64]layerRow {
-	of := map[int64]layerRow{}
+	layersByID := map[int64]layerRow{}
 	for _, r := range t.Layers {
-		of[r.ID] = r
+		layersByID[r.ID] = r
 	}
-	return of
+	return layersByID
 }

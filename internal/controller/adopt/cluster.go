@@ -2,9 +2,10 @@ package adopt
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -18,19 +19,19 @@ const (
 	nodeEvacuate = 1 << 2
 )
 
-// groupGross is the bit of VOLUME_GROUPS.flags for gross sizes.
+// groupGross is the bit in VOLUME_GROUPS.flags that marks sizes as gross sizes.
 const groupGross = 1 << 0
 
-// Where LINSTOR keeps its master key among the controller's properties.
+// The controller properties in which LINSTOR stores its master key.
 const (
-	cryptSpace = "encrypted/"
-	cryptHash  = cryptSpace + "masterhash"
-	cryptKey   = cryptSpace + "masterkey"
-	cryptSalt  = cryptSpace + "passphrasesalt"
+	cryptPrefix = "encrypted/"
+	cryptHash   = cryptPrefix + "masterhash"
+	cryptKey    = cryptPrefix + "masterkey"
+	cryptSalt   = cryptPrefix + "passphrasesalt"
 )
 
-// controller takes over the cluster's own properties, which LINSTOR keeps in two places: those
-// that satellites are told of are apart.
+// controller converts the cluster-wide properties. LINSTOR stores them in two containers: /STLT for
+// properties that are sent to satellites, and /CTRL for the rest.
 func (c *conversion) controller() error {
 	all := maps.Clone(c.props["/CTRL"])
 	if all == nil {
@@ -42,17 +43,17 @@ func (c *conversion) controller() error {
 		next.Crypt = &masterkey.Record{Hash: all[cryptHash], Key: all[cryptKey], Salt: all[cryptSalt]}
 	}
 	maps.DeleteFunc(all, func(key, _ string) bool {
-		// How LINSTOR's daemons speak to each other is nobody else's business.
-		return strings.HasPrefix(key, cryptSpace) || strings.HasPrefix(key, "NetCom/") || strings.HasPrefix(key, "defaultDebugSsl") ||
-			strings.HasPrefix(key, "defaultSslCon") || strings.HasPrefix(key, "defaultPlainCon")
+		// The settings for connections between LINSTOR's daemons have no meaning in Holdfast.
+		return hasAnyPrefix(key, cryptPrefix, "NetCom/", "defaultDebugSsl", "defaultSslCon", "defaultPlainCon")
 	})
-	next.Props = c.accepted(prop.Controller, "the controller", all)
+	next.Props = c.validProps(prop.Controller, "the controller", all)
 	c.tx.SetController(next)
 	return nil
 }
 
-// accepted are the properties of an object that mean the same here. The others are findings.
-func (c *conversion) accepted(class prop.Class, object string, props map[string]string) map[string]string {
+// validProps returns the properties of an object that are also valid in Holdfast. It adds a finding for each
+// of the others.
+func (c *conversion) validProps(class prop.Class, object string, props map[string]string) map[string]string {
 	var out map[string]string
 	for _, raw := range sortedKeys(props) {
 		key, f := prop.NormalizeKey(raw)
@@ -63,7 +64,7 @@ func (c *conversion) accepted(class prop.Class, object string, props map[string]
 			}
 		}
 		if f != nil {
-			c.find(object, "property '"+raw+"' is left out: "+f.Message+" "+f.Cause, "")
+			c.addFinding(object, "property '"+raw+"' is skipped: "+f.Message+" "+f.Cause, "")
 			continue
 		}
 		if out == nil {
@@ -81,9 +82,9 @@ func (c *conversion) nodes() error {
 		interfaces[r.Node] = append(interfaces[r.Node], model.NetInterface{UUID: r.UUID, Name: r.Name, Address: r.Address, Port: r.Port, Encryption: r.Encryption})
 	}
 	for _, r := range c.Nodes {
-		object, kind := quoted("node", r.Name), types[r.Type]
+		object, kind := describe("node", r.Name), types[r.Type]
 		if kind == "" {
-			c.find(object, "it is of a kind that Holdfast does not have", "Its volumes stay with LINSTOR.")
+			c.addFinding(object, "Holdfast does not support its node type", "Its volumes remain with LINSTOR.")
 			delete(c.names.nodes, r.Key)
 			continue
 		}
@@ -94,9 +95,9 @@ func (c *conversion) nodes() error {
 		if _, ok := n.Interface(n.Active); !ok {
 			n.Active = ""
 		}
-		n.Props = c.accepted(prop.Node, object, props)
+		n.Props = c.validProps(prop.Node, object, props)
 		if r.Flags&nodeDelete != 0 && !n.Evicted {
-			c.find(object, "LINSTOR was deleting it; here it is an ordinary node again", "Delete it again with 'node delete "+r.Name+"'.")
+			c.addFinding(object, "LINSTOR was deleting it; it is imported as a regular node", "Delete it again with 'node delete "+r.Name+"'.")
 		}
 		c.tx.PutNode(n)
 	}
@@ -106,28 +107,28 @@ func (c *conversion) nodes() error {
 func (c *conversion) pools() error {
 	for _, r := range c.PoolDefinitions {
 		c.tx.PutPoolDefinition(&model.PoolDefinition{Name: r.Name, UUID: r.UUID,
-			Props: c.accepted(prop.StoragePoolDefinition, quoted("storage pool definition", r.Name), c.props["/STOR_POOL_DFNS/"+r.Key])})
+			Props: c.validProps(prop.StoragePoolDefinition, describe("storage pool definition", r.Name), c.props["/STOR_POOL_DFNS/"+r.Key])})
 	}
 	for _, r := range c.Pools {
 		node, ok := c.names.nodes[r.Node]
 		if !ok {
-			continue // its node was left out
+			continue // its node was skipped
 		}
 		name, ok := c.names.pools[r.Pool]
 		if !ok {
-			return contradiction("storage pool definition", r.Pool)
+			return danglingReference("storage pool definition", r.Pool)
 		}
-		object := quoted("storage pool", name) + " on " + quoted("node", node)
+		object := describe("storage pool", name) + " on " + describe("node", node)
 		props := maps.Clone(c.props["/STOR_POOLS/"+r.Node+"/"+r.Pool])
-		// What LINSTOR has measured is measured again.
+		// Drop the values that LINSTOR measured; Holdfast measures them again.
 		maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, "StorDriver/internal/") })
 		p := &model.Pool{Node: node, Name: name, UUID: r.UUID, Kind: v1.ProviderKind(r.Driver), ExternalLocking: r.ExternalLocking,
-			Props: c.accepted(prop.StoragePool, object, props)}
+			Props: c.validProps(prop.StoragePool, object, props)}
 		if r.SpaceKey != r.Node+";"+r.Pool {
 			p.SharedSpace = r.Space
 		}
 		if row := capability.Of(p.Kind); !row.Has(capability.Implemented) || row.Stack != nil {
-			c.find(object, "Holdfast cannot take over storage of kind "+r.Driver, "Move its volumes to another pool before the nodes change over.")
+			c.addFinding(object, "Holdfast cannot adopt storage of kind "+r.Driver, "Move its volumes to another pool before you migrate the nodes.")
 		}
 		c.tx.PutPool(p)
 	}
@@ -137,9 +138,9 @@ func (c *conversion) pools() error {
 func (c *conversion) groups() error {
 	volumes := map[string][]model.VolumeGroup{}
 	for _, r := range c.VolumeGroups {
-		object := quoted("resource group", c.names.groups[r.Group])
+		object := describe("resource group", c.names.groups[r.Group])
 		volumes[r.Group] = append(volumes[r.Group], model.VolumeGroup{Number: r.Number, UUID: r.UUID, Gross: r.Flags&groupGross != 0,
-			Props: c.accepted(prop.VolumeGroup, object, c.props["/VLM_GRPS/"+r.Group+"/"+decimal(r.Number)])})
+			Props: c.validProps(prop.VolumeGroup, object, c.props["/VLM_GRPS/"+r.Group+"/"+decimal(r.Number)])})
 	}
 	for _, r := range c.Groups {
 		filter, err := filterOf(r)
@@ -147,12 +148,12 @@ func (c *conversion) groups() error {
 			return err
 		}
 		c.tx.PutGroup(&model.Group{Name: r.Name, UUID: r.UUID, Description: r.Description, Filter: filter, PeerSlots: r.PeerSlots,
-			Volumes: volumes[r.Key], Props: c.accepted(prop.ResourceGroup, quoted("resource group", r.Name), c.props["/RSC_GRPS/"+r.Key])})
+			Volumes: volumes[r.Key], Props: c.validProps(prop.ResourceGroup, describe("resource group", r.Name), c.props["/RSC_GRPS/"+r.Key])})
 	}
 	return nil
 }
 
-// filterOf reads the placement policy of a group.
+// filterOf returns the placement policy of a resource group.
 func filterOf(r groupRow) (v1.AutoSelectFilter, error) {
 	f := v1.AutoSelectFilter{DisklessOnRemaining: r.DisklessOnRemaining}
 	if r.PlaceCount != nil {
@@ -169,7 +170,7 @@ func filterOf(r groupRow) (v1.AutoSelectFilter, error) {
 		{r.Nodes, &f.NodeNameList}, {r.Pools, &f.StoragePoolList}, {r.DisklessPools, &f.StoragePoolDisklessList}, {r.NotWith, &f.NotPlaceWithRsc},
 		{r.OnSame, &f.ReplicasOnSame}, {r.OnDifferent, &f.ReplicasOnDifferent}, {r.Layers, &f.LayerStack}, {r.Providers, &f.ProviderList},
 	} {
-		names, err := list[[]string](l.text)
+		names, err := parseList[[]string](l.text)
 		if err != nil {
 			return f, err
 		}
@@ -177,9 +178,13 @@ func filterOf(r groupRow) (v1.AutoSelectFilter, error) {
 			*l.to = names
 		}
 	}
-	counts, err := list[map[string]v1.FlexInt](r.XOnDifferent)
+	counts, err := parseList[map[string]v1.FlexInt](r.XOnDifferent)
 	if len(counts) > 0 {
 		f.XReplicasOnDifferentMap = counts
 	}
 	return f, err
+}
+
+func hasAnyPrefix(s string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(s, prefix) })
 }

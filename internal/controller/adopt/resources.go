@@ -21,7 +21,8 @@ const (
 	volumeInitialized = 1 << 5
 )
 
-// Bits of RESOURCES.resource_flags. Those with other bits in them contain the more general ones.
+// Bits of RESOURCES.resource_flags. LINSTOR sets a specific flag together with the more general flags that it
+// implies.
 const (
 	resourceDelete        = 1 << 1
 	resourceDiskless      = 1 << 2
@@ -31,14 +32,14 @@ const (
 	resourceInactive      = 1 << 10
 )
 
-// defaultPeerSlots is how many peers LINSTOR has room for unless told otherwise.
+// defaultPeerSlots is the number of DRBD peer slots that LINSTOR allocates by default.
 const defaultPeerSlots = 7
 
 func decimal(n int) string { return strconv.Itoa(n) }
 
-// volumeKey names a volume of a definition, or of what has a number of its own.
+// volumeKey identifies a numbered item, usually a volume, within its owner.
 type volumeKey struct {
-	of     string
+	owner  string
 	number int
 }
 
@@ -47,10 +48,10 @@ func (c *conversion) definitions() error {
 	if err != nil {
 		return err
 	}
-	shared := map[string]drbdDefRow{}
+	drbdDefs := map[string]drbdDefRow{}
 	for _, r := range c.DRBDDefinitions {
 		if r.Snapshot == "" && r.Suffix == "" {
-			shared[r.Resource] = r
+			drbdDefs[r.Resource] = r
 		}
 	}
 	for _, r := range c.Definitions {
@@ -59,16 +60,16 @@ func (c *conversion) definitions() error {
 		}
 		group, ok := c.names.groups[r.Group]
 		if !ok {
-			return contradiction("resource group", r.Group)
+			return danglingReference("resource group", r.Group)
 		}
-		stack, err := list[[]v1.LayerType](r.Layers)
+		stack, err := parseList[[]v1.LayerType](r.Layers)
 		if err != nil {
 			return err
 		}
-		object := quoted("resource definition", r.Name)
+		object := describe("resource definition", r.Name)
 		d := &model.Definition{Name: r.Name, ExternalName: string(r.ExternalName), UUID: r.UUID, Group: group, Stack: stack, Volumes: volumes[r.Key],
-			Props: c.accepted(prop.ResourceDefinition, object, c.props["/RSC_DFNS/"+r.Key])}
-		if s, has := shared[r.Key]; has {
+			Props: c.validProps(prop.ResourceDefinition, object, c.props["/RSC_DFNS/"+r.Key])}
+		if s, ok := drbdDefs[r.Key]; ok {
 			d.DRBD = model.DRBDDefinition{Port: s.Port, Secret: s.Secret}
 			if s.PeerSlots != defaultPeerSlots {
 				d.DRBD.PeerSlots = s.PeerSlots
@@ -78,7 +79,7 @@ func (c *conversion) definitions() error {
 			}
 		}
 		if r.Flags != 0 {
-			c.find(object, "LINSTOR was deleting, restoring or cloning it; here it is what its replicas are", "Look at it with 'resource list -r "+r.Name+"', and delete it if it is not needed.")
+			c.addFinding(object, "LINSTOR was deleting, restoring or cloning it; it is imported with its current replicas", "Check it with 'resource list -r "+r.Name+"', and delete it if it is not needed.")
 		}
 		c.tx.PutDefinition(d)
 	}
@@ -96,22 +97,22 @@ func (c *conversion) volumeDefinitions() (map[string][]model.VolumeDefinition, e
 	for _, r := range c.VolumeDefinitions {
 		name, ok := c.names.definitions[r.Resource]
 		if !ok {
-			return nil, contradiction("resource definition", r.Resource)
+			return nil, danglingReference("resource definition", r.Resource)
 		}
 		if r.Snapshot != "" {
 			continue
 		}
-		object := "volume " + decimal(r.Number) + " of " + quoted("resource definition", name)
-		minor, has := minors[volumeKey{r.Resource, r.Number}]
-		if !has {
+		object := "volume " + decimal(r.Number) + " of " + describe("resource definition", name)
+		minor, hasMinor := minors[volumeKey{r.Resource, r.Number}]
+		if !hasMinor {
 			minor = -1
 		}
 		if r.Flags&(volumeDelete|volumeResize) != 0 {
-			c.find(object, "LINSTOR was deleting it or changing its size", "Let LINSTOR finish, and export the database again.")
+			c.addFinding(object, "LINSTOR was deleting or resizing it", "Wait for LINSTOR to finish, then export the database again.")
 		}
 		out[r.Resource] = append(out[r.Resource], model.VolumeDefinition{Number: r.Number, UUID: r.UUID, SizeKiB: r.SizeKiB, Minor: minor,
-			Gross: r.Flags&volumeGross != 0, Encrypted: r.Flags&volumeEncrypted != 0, Initialized: has && r.Flags&volumeInitialized != 0,
-			Props: c.accepted(prop.VolumeDefinition, object, volumeProps(c.props["/VLM_DFNS/"+r.Resource+"/"+decimal(r.Number)]))})
+			Gross: r.Flags&volumeGross != 0, Encrypted: r.Flags&volumeEncrypted != 0, Initialized: hasMinor && r.Flags&volumeInitialized != 0,
+			Props: c.validProps(prop.VolumeDefinition, object, volumeProps(c.props["/VLM_DFNS/"+r.Resource+"/"+decimal(r.Number)]))})
 	}
 	for _, v := range out {
 		slices.SortFunc(v, func(a, b model.VolumeDefinition) int { return a.Number - b.Number })
@@ -119,59 +120,59 @@ func (c *conversion) volumeDefinitions() (map[string][]model.VolumeDefinition, e
 	return out, nil
 }
 
-// volumeProps are a volume definition's properties as they are kept here.
+// volumeProps converts the properties of a volume definition to Holdfast's format.
 func volumeProps(props map[string]string) map[string]string {
 	const generation, digits = "DrbdCurrentGi", 16
 	out := maps.Clone(props)
-	// Older versions kept the passphrase there; the volumes have it too.
+	// Older LINSTOR versions stored the passphrase in this property. The volumes have it too.
 	delete(out, keyPassphrase)
 	if gi := out[generation]; gi != "" && len(gi) < digits {
-		// LINSTOR leaves out zeros in front.
+		// LINSTOR omits leading zeros.
 		out[generation] = strings.Repeat("0", digits-len(gi)) + gi
 	}
 	return out
 }
 
-// layers is what the layers of a replica have.
+// layers holds the layer data of a replica.
 type layers struct {
 	stack   []v1.LayerType
 	drbd    *drbdRow
 	volumes map[int]*model.Volume
 }
 
-// place is where a replica is, or with snapshot the part of a snapshot.
-type place struct{ node, resource, snapshot string }
+// location identifies a replica or, if snapshot is set, a snapshot on one node.
+type location struct{ node, resource, snapshot string }
 
-// layersOf collects them by place.
-func (c *conversion) layersOf() (map[place]*layers, error) {
-	out, by := map[place]*layers{}, map[int64]layerRow{}
+// layersByLocation groups the rows of the layer tables by location.
+func (c *conversion) layersByLocation() (map[location]*layers, error) {
+	out, byID := map[location]*layers{}, map[int64]layerRow{}
 	for _, r := range c.Layers {
-		by[r.ID] = r
-		at := place{r.Node, r.Resource, r.Snapshot}
-		if out[at] == nil {
-			out[at] = &layers{volumes: map[int]*model.Volume{}}
+		byID[r.ID] = r
+		loc := location{r.Node, r.Resource, r.Snapshot}
+		if out[loc] == nil {
+			out[loc] = &layers{volumes: map[int]*model.Volume{}}
 		}
-		if kind := v1.LayerType(r.Kind); r.Suffix == "" && !slices.Contains(out[at].stack, kind) {
-			out[at].stack = append(out[at].stack, kind)
+		if kind := v1.LayerType(r.Kind); r.Suffix == "" && !slices.Contains(out[loc].stack, kind) {
+			out[loc].stack = append(out[loc].stack, kind)
 		}
 	}
-	of := func(id int64) (*layers, layerRow) {
-		r := by[id]
-		return out[place{r.Node, r.Resource, r.Snapshot}], r
+	lookup := func(id int64) (*layers, layerRow) {
+		r := byID[id]
+		return out[location{r.Node, r.Resource, r.Snapshot}], r
 	}
 	for _, r := range c.DRBDResources {
-		if l, row := of(r.ID); l != nil && row.Suffix == "" {
+		if l, row := lookup(r.ID); l != nil && row.Suffix == "" {
 			l.drbd = &r
 		}
 	}
 	for _, r := range c.StorageVolumes {
-		l, row := of(r.ID)
+		l, row := lookup(r.ID)
 		if l == nil {
-			return nil, contradiction("layer", decimal(int(r.ID)))
+			return nil, danglingReference("layer", decimal(int(r.ID)))
 		}
 		pool, ok := c.names.pools[r.Pool]
 		if !ok {
-			return nil, contradiction("storage pool definition", r.Pool)
+			return nil, danglingReference("storage pool definition", r.Pool)
 		}
 		v := l.volume(r.Number)
 		if row.Suffix == "" {
@@ -181,7 +182,7 @@ func (c *conversion) layersOf() (map[place]*layers, error) {
 		}
 	}
 	for _, r := range c.LUKSVolumes {
-		if l, row := of(r.ID); l != nil && row.Suffix == "" {
+		if l, row := lookup(r.ID); l != nil && row.Suffix == "" {
 			l.volume(r.Number).Key = r.Key
 		}
 	}
@@ -196,14 +197,14 @@ func (l *layers) volume(number int) *model.Volume {
 }
 
 func (c *conversion) resources() error {
-	under, err := c.layersOf()
+	layersAt, err := c.layersByLocation()
 	if err != nil {
 		return err
 	}
-	volumes := map[place][]volumeRow{}
+	volumes := map[location][]volumeRow{}
 	for _, r := range c.Volumes {
-		at := place{r.Node, r.Resource, r.Snapshot}
-		volumes[at] = append(volumes[at], r)
+		loc := location{r.Node, r.Resource, r.Snapshot}
+		volumes[loc] = append(volumes[loc], r)
 	}
 	parts := map[[2]string][]model.SnapshotNode{}
 	for _, r := range c.Resources {
@@ -211,18 +212,18 @@ func (c *conversion) resources() error {
 			continue
 		}
 		if c.names.definitions[r.Resource] == "" {
-			return contradiction("resource definition", r.Resource)
+			return danglingReference("resource definition", r.Resource)
 		}
-		at := place{r.Node, r.Resource, r.Snapshot}
-		l := under[at]
+		loc := location{r.Node, r.Resource, r.Snapshot}
+		l := layersAt[loc]
 		if l == nil {
-			return refuse("resource '%s' on node '%s' has no layers", r.Resource, r.Node)
+			return invalidDump("resource '%s' on node '%s' has no layers", r.Resource, r.Node)
 		}
 		if r.Snapshot == "" {
-			err = c.resource(r, l, volumes[at])
+			err = c.resource(r, l, volumes[loc])
 		} else {
-			of := [2]string{r.Resource, r.Snapshot}
-			parts[of], err = append(parts[of], c.snapshotNode(r, l, volumes[at], volumes[place{node: r.Node, resource: r.Resource}])), nil
+			snapshotKey := [2]string{r.Resource, r.Snapshot}
+			parts[snapshotKey], err = append(parts[snapshotKey], c.snapshotNode(r, l, volumes[loc], volumes[location{node: r.Node, resource: r.Resource}])), nil
 		}
 		if err != nil {
 			return err
@@ -234,13 +235,13 @@ func (c *conversion) resources() error {
 
 func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) error {
 	name, node := c.names.definitions[r.Resource], c.names.nodes[r.Node]
-	object := quoted("resource", name) + " on " + quoted("node", node)
+	object := describe("resource", name) + " on " + describe("node", node)
 	created := time.UnixMilli(r.Created).UTC()
-	res := &model.Resource{Definition: name, Node: node, UUID: r.UUID, Stack: l.stack, Diskless: disklessness(r.Flags),
+	res := &model.Resource{Definition: name, Node: node, UUID: r.UUID, Stack: l.stack, Diskless: disklessKind(r.Flags),
 		Inactive: r.Flags&resourceInactive != 0, Created: &created,
-		Props: c.accepted(prop.Resource, object, c.props["/RSCS/"+r.Node+"/"+r.Resource])}
+		Props: c.validProps(prop.Resource, object, c.props["/RSCS/"+r.Node+"/"+r.Resource])}
 	if l.drbd != nil {
-		ports, err := list[[]int](l.drbd.Ports)
+		ports, err := parseList[[]int](l.drbd.Ports)
 		if err != nil {
 			return err
 		}
@@ -249,32 +250,32 @@ func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) err
 	for _, row := range volumes {
 		v, ok := l.volumes[row.Number]
 		if !ok {
-			return refuse("volume %d of resource '%s' on node '%s' has no storage", row.Number, r.Resource, r.Node)
+			return invalidDump("volume %d of resource '%s' on node '%s' has no storage", row.Number, r.Resource, r.Node)
 		}
 		v.UUID, v.Created, v.TakeOver = row.UUID, true, res.Diskless == model.Diskful
-		v.Props = c.accepted(prop.Volume, "volume "+decimal(row.Number)+" of "+object, c.props["/VLMS/"+r.Node+"/"+r.Resource+"/"+decimal(row.Number)])
+		v.Props = c.validProps(prop.Volume, "volume "+decimal(row.Number)+" of "+object, c.props["/VLMS/"+r.Node+"/"+r.Resource+"/"+decimal(row.Number)])
 		res.Volumes = append(res.Volumes, *v)
 	}
 	slices.SortFunc(res.Volumes, func(a, b model.Volume) int { return a.Number - b.Number })
 	c.findings = append(c.findings, layerFindings(object, l.stack)...)
-	c.unfinished(r, object, name, node)
+	c.reportUnfinished(r, object, name, node)
 	c.findings = append(c.findings, storageFindings(c.tx.World, object, res)...)
 	c.tx.PutResource(res)
 	return nil
 }
 
-// unfinished tells of what LINSTOR was about to do with a replica. It is not gone on with: what
-// it would destroy may be there still.
-func (c *conversion) unfinished(r resourceRow, object, name, node string) {
+// reportUnfinished adds a finding for an operation that LINSTOR had started on a replica. The operation is
+// not resumed, because the data that it would destroy may still exist.
+func (c *conversion) reportUnfinished(r resourceRow, object, name, node string) {
 	switch {
 	case r.Flags&resourceDelete != 0:
-		c.find(object, "LINSTOR was deleting it; here it is an ordinary replica again", "Delete it again with 'resource delete "+node+" "+name+"'.")
+		c.addFinding(object, "LINSTOR was deleting it; it is imported as a regular replica", "Delete it again with 'resource delete "+node+" "+name+"'.")
 	case r.Flags&resourceToggling != 0:
-		c.find(object, "LINSTOR was adding or removing its disk", "Let LINSTOR finish, and export the database again.")
+		c.addFinding(object, "LINSTOR was adding or removing its disk", "Wait for LINSTOR to finish, then export the database again.")
 	}
 }
 
-func disklessness(flags int64) model.DisklessKind {
+func disklessKind(flags int64) model.DisklessKind {
 	switch {
 	case flags&resourceDiskless == 0:
 		return model.Diskful

@@ -11,26 +11,26 @@ import (
 	"time"
 )
 
-// knownSchema is the newest migration that the known version of LINSTOR has made.
-const knownSchema = "2025.12.31.23.59"
+// testedSchema is the latest schema migration of testedVersion.
+const testedSchema = "2025.12.31.23.59"
 
 // sqlToken matches a comment, a string, a quoted name, a word or number, or a single character.
 var sqlToken = regexp.MustCompile(`--[^\n]*|'(?:[^']|'')*'|"(?:[^"]|"")*"|-?\w+|\S`)
 
-// script is the state of one ReadScript.
-type script struct {
-	// rest are the tokens of the present statement that were not read yet.
+// scriptParser holds the state of a call to ReadScript.
+type scriptParser struct {
+	// rest holds the unread tokens of the current statement.
 	rest []string
 	rows map[string][]row
-	// large has the values that H2 writes in parts ahead of their rows, by their number.
-	large map[string][]byte
+	// lobs holds large objects by ID. H2 writes them in chunks ahead of the rows that use them.
+	lobs map[string][]byte
 }
 
-// ReadScript reads the SQL that the command SCRIPT of the database H2 has written of LINSTOR's
-// database. Nothing of it is executed. Times in it count as UTC. A script that is cut off is refused.
+// ReadScript parses the output of H2's SCRIPT command for a LINSTOR database. The SQL is never executed.
+// Timestamps are interpreted as UTC. A truncated script is rejected.
 func ReadScript(text string) (*Dump, error) {
-	s := &script{rows: map[string][]row{}, large: map[string][]byte{}}
-	whole := false
+	s := &scriptParser{rows: map[string][]row{}, lobs: map[string][]byte{}}
+	complete := false
 	for _, token := range sqlToken.FindAllString(text, -1) {
 		switch {
 		case strings.HasPrefix(token, "--"):
@@ -38,35 +38,35 @@ func ReadScript(text string) (*Dump, error) {
 			s.rest = append(s.rest, token)
 		default:
 			// H2 writes foreign keys after the rows of all tables.
-			whole = whole || slices.Contains(s.rest, "FOREIGN")
+			complete = complete || slices.Contains(s.rest, "FOREIGN")
 			if err := s.statement(); err != nil {
 				return nil, err
 			}
 			s.rest = nil
 		}
 	}
-	if !whole || len(s.rest) > 0 {
-		return nil, refuse("it is neither JSON nor a complete SQL script of H2")
+	if !complete || len(s.rest) > 0 {
+		return nil, invalidDump("it is neither JSON nor a complete H2 SQL script")
 	}
 	return s.dump()
 }
 
-func (s *script) dump() (*Dump, error) {
+func (s *scriptParser) dump() (*Dump, error) {
 	schema := ""
 	for _, r := range s.rows["FLYWAY_SCHEMA_HISTORY"] {
 		version, _ := r["version"].(string)
 		schema = max(schema, version)
 	}
-	d := &Dump{Version: "of schema " + printable(schema)}
-	if schema == knownSchema {
-		d.Version = known + ".x"
+	d := &Dump{Version: "with schema " + printable(schema)}
+	if schema == testedSchema {
+		d.Version = testedVersion + ".x"
 	}
 	for _, name := range sortedKeys(s.rows) {
 		t := DumpTable{Name: name}
 		for _, r := range s.rows[name] {
 			raw, err := json.Marshal(r)
 			if err != nil {
-				return nil, refuse("a row of table %s cannot be read: %v", name, err)
+				return nil, invalidDump("a row of table %s cannot be read: %v", name, err)
 			}
 			t.Data = append(t.Data, raw)
 		}
@@ -75,33 +75,33 @@ func (s *script) dump() (*Dump, error) {
 	return d, nil
 }
 
-func (s *script) statement() error {
-	if s.take("CREATE", "CACHED", "TABLE") || s.take("CREATE", "MEMORY", "TABLE") {
+func (s *scriptParser) statement() error {
+	if s.accept("CREATE", "CACHED", "TABLE") || s.accept("CREATE", "MEMORY", "TABLE") {
 		s.rows[s.name()] = nil
 	}
-	if !s.take("INSERT", "INTO") {
+	if !s.accept("INSERT", "INTO") {
 		return nil
 	}
 	table := s.name()
 	if err := s.insert(table); err != nil {
-		return refuse("row %d of table %s cannot be read: %v", len(s.rows[table]), table, err)
+		return invalidDump("row %d of table %s cannot be read: %v", len(s.rows[table]), table, err)
 	}
 	return nil
 }
 
-func (s *script) insert(table string) error {
+func (s *scriptParser) insert(table string) error {
 	var columns []string
-	for s.take("(") || s.take(",") {
+	for s.accept("(") || s.accept(",") {
 		columns = append(columns, strings.ToLower(s.name()))
 	}
-	s.take(")")
-	for s.take("VALUES") || s.take(",") {
+	s.accept(")")
+	for s.accept("VALUES") || s.accept(",") {
 		values, err := s.tuple()
 		switch {
 		case err != nil:
 			return err
 		case table == "SYSTEM_LOB_STREAM":
-			return s.part(values)
+			return s.appendLOBChunk(values)
 		case len(values) != len(columns):
 			return fmt.Errorf("it has %d values for %d named columns", len(values), len(columns))
 		}
@@ -112,43 +112,45 @@ func (s *script) insert(table string) error {
 		s.rows[table] = append(s.rows[table], r)
 	}
 	if len(s.rest) > 0 {
-		return fmt.Errorf("the statement does not end after its values")
+		return fmt.Errorf("unexpected tokens follow the values")
 	}
 	return nil
 }
 
-// part takes a part of a large value: its number, the part's number, and text or hexadecimal digits.
-func (s *script) part(values []any) (err error) {
+// appendLOBChunk adds a chunk to a large object. The values are the object's ID, the chunk number, and either
+// text or hexadecimal digits.
+func (s *scriptParser) appendLOBChunk(values []any) (err error) {
 	if len(values) != 4 {
-		return fmt.Errorf("it has %d values, not 4", len(values))
+		return fmt.Errorf("it has %d values, expected 4", len(values))
 	}
 	id := fmt.Sprint(values[0])
 	if text, ok := values[2].(string); ok {
-		s.large[id] = append(s.large[id], text...)
+		s.lobs[id] = append(s.lobs[id], text...)
 		return nil
 	}
-	s.large[id], err = hex.AppendDecode(s.large[id], fmt.Append(nil, values[3]))
+	s.lobs[id], err = hex.AppendDecode(s.lobs[id], fmt.Append(nil, values[3]))
 	return err
 }
 
-func (s *script) tuple() ([]any, error) {
+func (s *scriptParser) tuple() ([]any, error) {
 	var values []any
-	for s.take("(") || s.take(",") {
+	for s.accept("(") || s.accept(",") {
 		v, err := s.value()
 		if err != nil {
-			// The value itself may be a secret.
-			return nil, fmt.Errorf("value %d is not understood", len(values)+1)
+			// Do not print the value, which may be a secret.
+			return nil, fmt.Errorf("value %d cannot be parsed", len(values)+1)
 		}
 		values = append(values, v)
 	}
-	if !s.take(")") {
+	if !s.accept(")") {
 		return nil, fmt.Errorf("')' is missing after value %d", len(values))
 	}
 	return values, nil
 }
 
-// value reads a literal as LINSTOR's JSON has it: bytes for base64, times in milliseconds.
-func (s *script) value() (any, error) {
+// value parses a literal into the form used by LINSTOR's JSON export: binary data as bytes, which are encoded
+// as base64, and timestamps as milliseconds.
+func (s *scriptParser) value() (any, error) {
 	switch token := s.next(); token {
 	case "NULL":
 		return nil, nil
@@ -161,14 +163,14 @@ func (s *script) value() (any, error) {
 	case "TIMESTAMP":
 		t, err := time.Parse(time.DateTime, unquote(s.next()))
 		return t.UnixMilli(), err
-	case "STRINGDECODE": // Java's escapes, which JSON has too
+	case "STRINGDECODE": // Java escapes, which are also valid in JSON
 		var text string
 		err := json.Unmarshal([]byte(`"`+unquote(s.argument())+`"`), &text)
 		return text, err
 	case "SYSTEM_COMBINE_CLOB":
-		return string(s.large[s.argument()]), nil
+		return string(s.lobs[s.argument()]), nil
 	case "SYSTEM_COMBINE_BLOB":
-		return s.large[s.argument()], nil
+		return s.lobs[s.argument()], nil
 	default:
 		if strings.HasPrefix(token, "'") {
 			return unquote(token), nil
@@ -177,22 +179,22 @@ func (s *script) value() (any, error) {
 	}
 }
 
-func (s *script) argument() string {
-	s.take("(")
-	defer s.take(")")
+func (s *scriptParser) argument() string {
+	s.accept("(")
+	defer s.accept(")")
 	return s.next()
 }
 
-// name reads a name, and drops its schema.
-func (s *script) name() string {
+// name parses an identifier and drops its schema qualifier.
+func (s *scriptParser) name() string {
 	name := s.next()
-	for s.take(".") {
+	for s.accept(".") {
 		name = s.next()
 	}
 	return strings.ToUpper(strings.Trim(name, `"`))
 }
 
-func (s *script) next() string {
+func (s *scriptParser) next() string {
 	if len(s.rest) == 0 {
 		return ""
 	}
@@ -201,8 +203,8 @@ func (s *script) next() string {
 	return token
 }
 
-// take reads the given tokens if they come next.
-func (s *script) take(tokens ...string) bool {
+// accept consumes the given tokens if they come next, and reports whether it did.
+func (s *scriptParser) accept(tokens ...string) bool {
 	if len(s.rest) < len(tokens) || !slices.Equal(s.rest[:len(tokens)], tokens) {
 		return false
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-func converted(t *testing.T, d *adopt.Dump, err error) *model.Tx {
+func mustConvert(t *testing.T, d *adopt.Dump, err error) *model.Tx {
 	t.Helper()
 	tx := model.NewWorld().Begin(model.Env{Now: time.Unix(1800000000, 0)})
 	if err == nil {
@@ -40,22 +40,22 @@ func records(t *testing.T, tx *model.Tx) (out []string) {
 	return out
 }
 
-// TestScriptIsTheExport: H2's script of a database gives the same cluster as LINSTOR's export of it, and
-// no part of the script passes for the whole.
-func TestScriptIsTheExport(t *testing.T) {
+// TestScriptMatchesExport checks that the H2 script of a database converts to the same cluster as LINSTOR's
+// JSON export, and that a truncated script is rejected.
+func TestScriptMatchesExport(t *testing.T) {
 	text, err := os.ReadFile("testdata/linstor-1.33.3.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
-	export, err := adopt.Read(bytes.NewReader(sample(t)))
-	want := records(t, converted(t, export, err))
+	export, err := adopt.Read(bytes.NewReader(sampleExport(t)))
+	want := records(t, mustConvert(t, export, err))
 	script, err := adopt.ReadScript(string(text))
-	if diff := cmp.Diff(want, records(t, converted(t, script, err))); diff != "" {
+	if diff := cmp.Diff(want, records(t, mustConvert(t, script, err))); diff != "" {
 		t.Error(diff)
 	}
 	for _, end := range []int{0, len(text) / 2, bytes.LastIndex(text, []byte("INSERT INTO")), len(text) - 3} {
 		if _, err := adopt.ReadScript(string(text[:end])); err == nil {
-			t.Errorf("the first %d bytes of %d are accepted", end, len(text))
+			t.Errorf("script truncated to %d of %d bytes was accepted", end, len(text))
 		}
 	}
 }
@@ -79,22 +79,23 @@ func FuzzScript(f *testing.F) {
 	f.Add(largeValues)
 	f.Fuzz(func(t *testing.T, text string) {
 		if _, err := adopt.ReadScript(text); err == nil && !strings.Contains(text, "FOREIGN") {
-			t.Error("a script without its end is accepted")
+			t.Error("a truncated script was accepted")
 		}
 	})
 }
 
-// TestDamagedRows: what would become a wrong order to a node is refused, and the refusal is fit for a terminal.
+// TestDamagedRows checks that rows that would lead to wrong instructions are rejected, and that the error is
+// safe to print on a terminal.
 func TestDamagedRows(t *testing.T) {
-	replace := func(old, by string) func([]json.RawMessage) []json.RawMessage {
+	replace := func(old, replacement string) func([]json.RawMessage) []json.RawMessage {
 		return func(rows []json.RawMessage) []json.RawMessage {
-			rows[0] = bytes.Replace(rows[0], []byte(old), []byte(by), 1)
+			rows[0] = bytes.Replace(rows[0], []byte(old), []byte(replacement), 1)
 			return rows
 		}
 	}
 	for _, c := range []struct {
-		table, says string
-		damage      func([]json.RawMessage) []json.RawMessage
+		table, wantErr string
+		damage         func([]json.RawMessage) []json.RawMessage
 	}{
 		{"LAYER_LUKS_VOLUMES", "a key is missing", func([]json.RawMessage) []json.RawMessage { return nil }},
 		{"VOLUME_DEFINITIONS", "has 2 definitions", func(r []json.RawMessage) []json.RawMessage { return append(r, r[0]) }},
@@ -103,15 +104,15 @@ func TestDamagedRows(t *testing.T) {
 		{"NODES", "row 0 of table", replace(`"n1"`, `"n\u001b[2J"`)},
 		{"LAYER_DRBD_RESOURCES", "both have port 7005", replace("7000", "7005")},
 	} {
-		d, err := adopt.Read(bytes.NewReader(sample(t)))
+		d, err := adopt.Read(bytes.NewReader(sampleExport(t)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		table := &d.Tables[slices.IndexFunc(d.Tables, func(t adopt.DumpTable) bool { return t.Name == c.table })]
 		table.Data = c.damage(table.Data)
 		_, err = adopt.Convert(d, model.NewWorld().Begin(model.Env{}))
-		if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "\x1b") {
-			t.Errorf("%s: want %q, got %q", c.table, c.says, err)
+		if err == nil || !strings.Contains(err.Error(), c.wantErr) || strings.Contains(err.Error(), "\x1b") {
+			t.Errorf("%s: want %q, got %q", c.table, c.wantErr, err)
 		}
 	}
 }

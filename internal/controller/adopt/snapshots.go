@@ -9,15 +9,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Bits of RESOURCE_DEFINITIONS.resource_flags where the row is a snapshot.
+// Bits of RESOURCE_DEFINITIONS.resource_flags in rows that describe a snapshot.
 const (
 	snapshotSuccessful = 1 << 0
 	snapshotDelete     = 1 << 3
 	snapshotAutomatic  = 1 << 8
 )
 
-// snapshotNode is the part of a snapshot that a node has. sources are the volumes of the replica
-// there, which may be gone.
+// snapshotNode converts the part of a snapshot that is on one node. The sources are the volumes of the
+// replica on that node, which may no longer exist.
 func (c *conversion) snapshotNode(r resourceRow, l *layers, volumes, sources []volumeRow) model.SnapshotNode {
 	created := time.UnixMilli(r.Created).UTC()
 	out := model.SnapshotNode{Node: c.names.nodes[r.Node], UUID: r.UUID, Stack: l.stack, Created: &created, TakeOver: true}
@@ -36,16 +36,16 @@ func (c *conversion) snapshotNode(r resourceRow, l *layers, volumes, sources []v
 	return out
 }
 
-// snapshots takes over those that are complete. parts has what nodes have of each, by the keys of
-// its resource and its own.
+// snapshots converts the complete snapshots. The map parts holds the per-node parts of each snapshot, by
+// resource key and snapshot key.
 func (c *conversion) snapshots(parts map[[2]string][]model.SnapshotNode) {
 	volumes := map[[2]string][]model.SnapshotVolume{}
 	for _, r := range c.VolumeDefinitions {
 		if r.Snapshot == "" {
 			continue
 		}
-		of := [2]string{r.Resource, r.Snapshot}
-		volumes[of] = append(volumes[of], model.SnapshotVolume{Number: r.Number, UUID: r.UUID, SizeKiB: r.SizeKiB,
+		snapshotKey := [2]string{r.Resource, r.Snapshot}
+		volumes[snapshotKey] = append(volumes[snapshotKey], model.SnapshotVolume{Number: r.Number, UUID: r.UUID, SizeKiB: r.SizeKiB,
 			Gross: r.Flags&volumeGross != 0, Encrypted: r.Flags&volumeEncrypted != 0,
 			Props: volumeProps(c.props["/SNAP_VLM_DFNS_VLM_DFN/"+r.Resource+"/"+r.Snapshot+"/"+decimal(r.Number)])})
 	}
@@ -53,17 +53,17 @@ func (c *conversion) snapshots(parts map[[2]string][]model.SnapshotNode) {
 		if r.Snapshot == "" {
 			continue
 		}
-		of, name := [2]string{r.Key, r.Snapshot}, c.names.definitions[r.Key]
-		object := quoted("snapshot", r.SnapshotName) + " of " + quoted("resource", name)
+		snapshotKey, name := [2]string{r.Key, r.Snapshot}, c.names.definitions[r.Key]
+		object := describe("snapshot", r.SnapshotName) + " of " + describe("resource", name)
 		if r.Flags&snapshotSuccessful == 0 || r.Flags&snapshotDelete != 0 {
-			c.find(object, "it is not complete, or was being deleted, and is left out; the nodes keep what there is of it", "Remove it on the nodes by hand.")
+			c.addFinding(object, "it is incomplete or was being deleted, and is skipped; its volumes remain on the nodes", "Remove it from the nodes manually.")
 			continue
 		}
 		props := maps.Clone(c.props["/SNAP_DFNS/"+r.Key+"/"+r.Snapshot])
-		// LINSTOR's note for restoring it; here the parts of a snapshot say the same.
+		// LINSTOR needs this property for restores. Holdfast has the same information in the per-node parts.
 		delete(props, keyNodeIDs)
-		s := &model.SnapshotDefinition{Definition: name, Name: r.SnapshotName, UUID: r.UUID, Nodes: parts[of], Volumes: volumes[of],
-			Props: c.accepted(prop.Snapshot, object, props)}
+		s := &model.SnapshotDefinition{Definition: name, Name: r.SnapshotName, UUID: r.UUID, Nodes: parts[snapshotKey], Volumes: volumes[snapshotKey],
+			Props: c.validProps(prop.Snapshot, object, props)}
 		if r.Flags&snapshotAutomatic != 0 && len(s.Nodes) > 0 {
 			s.Automatic = s.Nodes[0].Created
 		}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// tables has the rows of the tables that are read. The tag of each field is the table's name; those
-// that later versions of LINSTOR have added may be missing.
+// tables holds the rows of the tables that Convert reads. The "table" tag of a field is the table name.
+// Tables with a "since" tag were added in that LINSTOR version and may be missing.
 type tables struct {
 	Nodes             []nodeRow         `table:"NODES"`
 	Interfaces        []interfaceRow    `table:"NODE_NET_INTERFACES"`
@@ -66,13 +66,13 @@ type poolRow struct {
 	Node   string `json:"node_name"`
 	Pool   string `json:"pool_name"`
 	Driver string `json:"driver_name"`
-	// Space names the free space that pools share; of others it is NODE;POOL.
+	// SpaceKey names the free space that shared pools have in common. For other pools it is NODE;POOL.
 	SpaceKey        string `json:"free_space_mgr_name"`
 	Space           string `json:"free_space_mgr_dsp_name"`
 	ExternalLocking bool   `json:"external_locking"`
 }
 
-// groupRow has its lists as JSON within text.
+// groupRow is a resource group. Its lists are stored as JSON in text columns.
 type groupRow struct {
 	UUID                string `json:"uuid"`
 	Key                 string `json:"resource_group_name"`
@@ -100,7 +100,7 @@ type volumeGroupRow struct {
 	Flags  int64  `json:"flags"`
 }
 
-// definitionRow is a resource definition or, with Snapshot, a snapshot of one.
+// definitionRow is a resource definition or, if Snapshot is set, a snapshot definition.
 type definitionRow struct {
 	UUID         string `json:"uuid"`
 	Key          string `json:"resource_name"`
@@ -109,7 +109,7 @@ type definitionRow struct {
 	SnapshotName string `json:"snapshot_dsp_name"`
 	Flags        int64  `json:"resource_flags"`
 	Layers       string `json:"layer_stack"`
-	// ExternalName is in base64.
+	// ExternalName is base64-encoded in the dump.
 	ExternalName []byte `json:"resource_external_name"`
 	Group        string `json:"resource_group_name"`
 }
@@ -249,8 +249,8 @@ type externalFileRow struct {
 	Content []byte `json:"content"`
 }
 
-// tablesOf reads the rows of the tables that matter.
-func tablesOf(d *Dump) (*tables, error) {
+// parseTables decodes the rows of the tables that Convert needs.
+func parseTables(d *Dump) (*tables, error) {
 	rows := map[string][]json.RawMessage{}
 	for _, t := range d.Tables {
 		rows[strings.ToUpper(t.Name)] = t.Data
@@ -261,12 +261,12 @@ func tablesOf(d *Dump) (*tables, error) {
 		tag := v.Type().Field(i).Tag
 		name := tag.Get("table")
 		if _, ok := rows[name]; !ok && tag.Get("since") == "" {
-			return nil, refuse("it has no table %s", name)
+			return nil, invalidDump("it has no table %s", name)
 		}
 		list := reflect.MakeSlice(v.Field(i).Type(), len(rows[name]), len(rows[name]))
 		for j, raw := range rows[name] {
 			if err := json.Unmarshal(raw, list.Index(j).Addr().Interface()); err != nil {
-				return nil, refuse("row %d of table %s cannot be read: %v", j, name, err)
+				return nil, invalidDump("row %d of table %s cannot be read: %v", j, name, err)
 			}
 		}
 		v.Field(i).Set(list)
@@ -274,14 +274,14 @@ func tablesOf(d *Dump) (*tables, error) {
 	return out, nil
 }
 
-// list reads a list that is kept as JSON within text.
-func list[T any](text string) (T, error) {
+// parseList decodes a list that is stored as JSON in a text column.
+func parseList[T any](text string) (T, error) {
 	var out T
 	if text == "" {
 		return out, nil
 	}
 	if err := json.Unmarshal([]byte(text), &out); err != nil {
-		return out, refuse("'%s' is no list: %v", text, fmt.Errorf("%w", err))
+		return out, invalidDump("'%s' is not a list: %v", text, fmt.Errorf("%w", err))
 	}
 	return out, nil
 }

@@ -9,7 +9,7 @@ import (
 
 const tokenTable = "AUTH_TOKENS"
 
-// tokenRow has its times in milliseconds since 1970.
+// tokenRow is an API token. Its times are in milliseconds since the Unix epoch.
 type tokenRow struct {
 	ID          int64  `json:"id"`
 	Hash        string `json:"token_hash"`
@@ -21,48 +21,47 @@ type tokenRow struct {
 	Address     string `json:"ip_filter"`
 }
 
-// tokens become administrators' tokens: in LINSTOR every token may do everything.
+// tokens converts all tokens to administrator tokens, because LINSTOR tokens are unrestricted.
 func (c *conversion) tokens() {
 	for _, r := range c.Tokens {
 		c.tx.PutToken(&model.Token{ID: r.ID, Hash: r.Hash, Description: r.Description, Inactive: !r.Active, Address: r.Address,
-			Created: *moment(&r.Created), Revoked: moment(r.Revoked), Expires: moment(r.Expires), Role: authz.Administrator.String()})
+			Created: *timeFromMillis(&r.Created), Revoked: timeFromMillis(r.Revoked), Expires: timeFromMillis(r.Expires), Role: authz.Administrator.String()})
 	}
 }
 
-func moment(ms *int64) *time.Time {
+func timeFromMillis(ms *int64) *time.Time {
 	if ms == nil {
 		return nil
 	}
 	return new(time.UnixMilli(*ms).UTC())
 }
 
-func milliseconds(t *time.Time) any {
+func millisFromTime(t *time.Time) any {
 	if t == nil {
 		return nil
 	}
 	return t.UnixMilli()
 }
 
-// tokens gives back administrators' tokens alone: LINSTOR has no roles, so that a reader's token
-// would gain all rights there.
-func (g *giving) tokens() {
-	if _, ok := g.was.table(tokenTable); !ok {
-		if g.w.Tokens.Len() > 0 {
-			g.find("the API", "this version of LINSTOR has no tokens, and lets in whoever its own settings let in", "")
+// tokens exports only administrator tokens. LINSTOR has no roles, so a reader token would gain full access.
+func (e *exporter) tokens() {
+	if _, ok := e.original.table(tokenTable); !ok {
+		if e.w.Tokens.Len() > 0 {
+			e.addFinding("the API", "this version of LINSTOR does not support tokens; access is controlled by its own settings only", "")
 		}
 		return
 	}
-	g.rows[tokenTable] = []row{}
-	for t := range g.w.Tokens.All {
+	e.rows[tokenTable] = []row{}
+	for t := range e.w.Tokens.All {
 		if t.Role != authz.Administrator.String() {
-			g.find(quoted("token", t.Description), "LINSTOR has no role '"+t.Role+"', so that the token is left out", "")
+			e.addFinding(describe("token", t.Description), "LINSTOR has no role '"+t.Role+"', so the token is skipped", "")
 			continue
 		}
-		r := row{"id": t.ID, "token_hash": t.Hash, "description": t.Description, "is_active": !t.Inactive, "ip_filter": some(t.Address),
-			"created_at": t.Created.UnixMilli(), "deleted_at": milliseconds(t.Revoked), "expires_at": milliseconds(t.Expires)}
-		if g.old(tokenTable, []string{"id"}, r) == nil {
+		r := row{"id": t.ID, "token_hash": t.Hash, "description": t.Description, "is_active": !t.Inactive, "ip_filter": nullIfZero(t.Address),
+			"created_at": t.Created.UnixMilli(), "deleted_at": millisFromTime(t.Revoked), "expires_at": millisFromTime(t.Expires)}
+		if e.originalRow(tokenTable, []string{"id"}, r) == nil {
 			r["is_user_token"] = true
 		}
-		g.put(tokenTable, []string{"id"}, r)
+		e.put(tokenTable, []string{"id"}, r)
 	}
 }

@@ -120,8 +120,8 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 			case kindJournal:
 				e.journal.load(r.Key, r.Data)
 				continue
-			case store.KindHeldBack:
-				snap.Bad = append(snap.Bad, store.Bad{Why: decodeSafeModeReason(r.Data), Lost: true})
+			case store.KindSafeMode:
+				snap.Bad = append(snap.Bad, store.Bad{Reason: decodeSafeModeReason(r.Data), Lost: true})
 				continue
 			}
 			if !yield(r.Kind, r.Key, r.Data) {
@@ -131,20 +131,20 @@ func (e *Engine) load(ctx context.Context) (*model.World, error) {
 	})
 	bad := snap.Bad
 	for _, b := range loaded.Bad {
-		bad = append(bad, store.Bad{Kind: b.Kind, Key: b.Key, Why: b.Reason})
+		bad = append(bad, store.Bad{Kind: b.Kind, Key: b.Key, Reason: b.Reason})
 	}
 	e.bad.Store(&bad)
 	for _, b := range bad {
 		if b.Kind == "" {
 			// A report without a kind concerns the entire database.
-			e.cfg.Log.Error("the database is damaged or incomplete", "reason", b.Why)
+			e.cfg.Log.Error("the database is damaged or incomplete", "reason", b.Reason)
 			continue
 		}
 		e.cfg.Log.Error("cannot read a stored record; it is quarantined and all other records are served",
-			"kind", b.Kind, "key", b.Key, "reason", b.Why)
+			"kind", b.Kind, "key", b.Key, "reason", b.Reason)
 	}
 	if i := slices.IndexFunc(snap.Bad, func(b store.Bad) bool { return b.Lost }); i >= 0 {
-		loaded.World.LoadSafeMode(snap.Bad[i].Why)
+		loaded.World.LoadSafeMode(snap.Bad[i].Reason)
 	}
 	if old := e.world.Load(); old != nil {
 		loaded.World.AdoptStatus(old)
@@ -280,7 +280,7 @@ func (e *Engine) EnterSafeMode(ctx context.Context, reason string) error {
 	}
 	e.cfg.Log.Error("entering safe mode; nothing is changed on the nodes until an operator confirms", "reason", reason)
 	_, err := e.Do(ctx, "controller", func(tx *model.Tx) error {
-		tx.EnterSafeMode(store.KindHeldBack, store.KeyHeldBack, reason)
+		tx.EnterSafeMode(store.KindSafeMode, store.KeySafeMode, reason)
 		return nil
 	})
 	return err
@@ -294,7 +294,7 @@ func (e *Engine) LeaveSafeMode(ctx context.Context, actor string) error {
 		}
 	}
 	_, err := e.Do(ctx, actor, func(tx *model.Tx) error {
-		tx.LeaveSafeMode(store.KindHeldBack, store.KeyHeldBack)
+		tx.LeaveSafeMode(store.KindSafeMode, store.KeySafeMode)
 		return nil
 	})
 	return err

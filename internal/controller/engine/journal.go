@@ -21,7 +21,7 @@ const (
 )
 
 // IsInternalKind reports whether records of a kind belong to the engine rather than to the model.
-func IsInternalKind(kind string) bool { return kind == kindJournal || kind == store.KindHeldBack }
+func IsInternalKind(kind string) bool { return kind == kindJournal || kind == store.KindSafeMode }
 
 // journal records who changed what in the most recent revisions. An entry is stored in the same batch as its
 // change.

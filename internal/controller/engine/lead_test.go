@@ -142,7 +142,7 @@ func TestUnknownOutcomeNotifiesListeners(t *testing.T) {
 func TestLostRecordsEnterSafeMode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
-		disk.Spoil("node", "ALPHA", "bit rot")
+		disk.Corrupt("node", "ALPHA", "bit rot")
 		e, stop := startLeader(t, disk.Open(), "a")
 		defer stop()
 		if e.CanInstruct() == nil || e.World().ControllerStatus().SafeModeReason == "" || e.Writable() != nil {

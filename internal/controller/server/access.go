@@ -23,9 +23,9 @@ import (
 
 // readOnlyCheck returns a function that tells the web UI whether a request comes from a user with the reader
 // role.
-func readOnlyCheck(auth *authn.Door) func(*http.Request) bool {
+func readOnlyCheck(auth *authn.Authenticator) func(*http.Request) bool {
 	return func(r *http.Request) bool {
-		user, err := auth.Enter(r)
+		user, err := auth.Authenticate(r)
 		return err == nil && user.Role == authz.Reader
 	}
 }
@@ -39,7 +39,7 @@ func openAuditLog(cfg Config) (func(v1.AuditEntry), error) {
 	if err != nil {
 		return nil, err
 	}
-	unauthenticated, err := audit.Open(cfg.LogDir, audit.StrangersName)
+	unauthenticated, err := audit.Open(cfg.LogDir, audit.UnauthenticatedFileName)
 	if err != nil {
 		return nil, errors.Join(err, authenticated.Close())
 	}

@@ -89,17 +89,17 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 	if err != nil {
 		return err
 	}
-	api := rest.New(rest.Config{Engine: c.eng, Door: auth, Audit: writeAudit, Satellites: c.links, Routes: all.Routes(), Reports: reports, Log: cfg.Log, Now: time.Now,
+	api := rest.New(rest.Config{Engine: c.eng, Authenticator: auth, Audit: writeAudit, Satellites: c.links, Routes: all.Routes(), Reports: reports, Log: cfg.Log, Now: time.Now,
 		Version: cfg.Version, Settings: cfg.Settings, SetLogLevel: func(l v1.LogLevel) { setLevel(cfg.Level, l) }, LogLevel: levelOf(cfg.Level),
-		Invite: network.NewJoinToken, Compare: c.links.Compare, JoinToken: cfg.JoinToken, Wait: cfg.Wait, Snapshots: c.snapshots, Reach: remoteCheck(cfg.Remote), Meet: clusters{cfg.Clusters}.discover, Catalogue: c.backups.Catalogue,
+		CreateJoinToken: network.NewJoinToken, Compare: c.links.Compare, RequireJoinToken: cfg.JoinToken, Wait: cfg.Wait, Snapshots: c.snapshots, ProbeRemote: remoteCheck(cfg.Remote), ProbeCluster: clusters{cfg.Clusters}.discover, LoadCatalog: c.backups.Catalog,
 		Files: c.files, Export: exporter(cfg, c.db, c.eng),
-		CopyDir: cfg.BackupDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: c.targets, TargetRoutes: gateway.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
-	site, err := webui.New(webui.Config{GUI: guiFS(cfg.GUI), State: c.eng, API: api, Progress: c.backups.Progress, Passwords: cfg.Access.Directory != nil, Reader: readOnlyCheck(auth), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
+		BackupDir: cfg.BackupDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: c.targets, TargetRoutes: gateway.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
+	site, err := webui.New(webui.Config{GUI: guiFS(cfg.GUI), State: c.eng, API: api, Progress: c.backups.Progress, Passwords: cfg.Access.Directory != nil, IsReadOnly: readOnlyCheck(auth), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
 	if err != nil {
 		return err
 	}
-	c.eng.Listen(site.Notice)
-	c.api, c.endpoints = site, api.Calls()
+	c.eng.Listen(site.OnChange)
+	c.api, c.endpoints = site, api.Endpoints()
 	return nil
 }
 
@@ -127,24 +127,24 @@ func reportBad(reports *errorreport.Store, bad []store.Bad) {
 	var lines []string
 	for _, b := range bad {
 		// A report about the entire database has no kind and key.
-		lines = append(lines, strings.TrimPrefix(strings.TrimSpace(b.Kind+" "+b.Key)+": "+b.Why, ": "))
+		lines = append(lines, strings.TrimPrefix(strings.TrimSpace(b.Kind+" "+b.Key)+": "+b.Reason, ": "))
 	}
 	reports.Add("open the database", "", fmt.Errorf("the database is damaged or incomplete; readable records are served and the others are quarantined (see 'holdfast-controller db check'): %s", lines[0]), strings.Join(lines, "\n"))
 }
 
 // newChangeLog returns the change log, or nil if automatic backups are disabled.
-func newChangeLog(cfg Config) *pitr.Diary {
+func newChangeLog(cfg Config) *pitr.ChangeLog {
 	if cfg.BackupDir == "" || cfg.BackupInterval <= 0 || cfg.Export == nil {
 		return nil
 	}
-	return &pitr.Diary{Dir: cfg.BackupDir, Log: cfg.Log}
+	return &pitr.ChangeLog{Dir: cfg.BackupDir, Log: cfg.Log}
 }
 
-func openEngine(ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.Diary) (*engine.Engine, error) {
+func openEngine(ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.ChangeLog) (*engine.Engine, error) {
 	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
 		NewUUID: uuid.NewString, Secret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
 	if changeLog != nil {
-		ecfg.Stored = func(rev uint64, changes []store.Change) { changeLog.Note(rev, time.Now(), changes) }
+		ecfg.Stored = func(rev uint64, changes []store.Change) { changeLog.Append(rev, time.Now(), changes) }
 	}
 	for {
 		eng, err := engine.Open(ctx, ecfg)

@@ -60,7 +60,7 @@ func (c clusters) discover(ctx context.Context, other *routes.OtherCluster) erro
 	}
 	seen := certs.Fingerprint(unknown.UnverifiedCertificates[0])
 	if other.Token != "" {
-		other.Unvouched = seen
+		other.UntrustedFingerprint = seen
 		return err
 	}
 	other.Fingerprint = seen
@@ -142,7 +142,7 @@ func linstorRefusal(messages []v1.LinstorMessage) error {
 	for _, w := range messages {
 		out = append(out, strings.TrimSpace(w.Message+" "+w.Cause+" "+w.Correction))
 	}
-	return fmt.Errorf("%w: %s", backuprunner.ErrRefused, strings.Join(out, "; "))
+	return fmt.Errorf("%w: %s", backuprunner.ErrRejected, strings.Join(out, "; "))
 }
 
 // FromLinstor implements backuprunner.Linstor.
@@ -169,7 +169,7 @@ func (o otherCluster) EndReceive(ctx context.Context, id string) error {
 	return classifyRefusal(err)
 }
 
-// classifyRefusal wraps err in ErrRefused if the other cluster has rejected the request. Errors that may be
+// classifyRefusal wraps err in ErrRejected if the other cluster has rejected the request. Errors that may be
 // temporary are returned unchanged, so that the request is retried.
 func classifyRefusal(err error) error {
 	var apiErr *client.APIError
@@ -181,5 +181,5 @@ func classifyRefusal(err error) error {
 	if failover || client.HasCode(err, v1.FailSQL) {
 		return err
 	}
-	return fmt.Errorf("%w: %s", backuprunner.ErrRefused, apiErr.Detailed())
+	return fmt.Errorf("%w: %s", backuprunner.ErrRejected, apiErr.Detailed())
 }

@@ -30,7 +30,7 @@ func TestDiscoverOtherCluster(t *testing.T) {
 		refuse string
 	}{
 		{"without a token", routes.OtherCluster{}, routes.OtherCluster{ID: "far", Fingerprint: actual}, []string{"", ""}, ""},
-		{"token and untrusted certificate", routes.OtherCluster{Token: "t"}, routes.OtherCluster{Token: "t", Unvouched: actual}, nil, "unknown authority"},
+		{"token and untrusted certificate", routes.OtherCluster{Token: "t"}, routes.OtherCluster{Token: "t", UntrustedFingerprint: actual}, nil, "unknown authority"},
 		{"token and fingerprint", routes.OtherCluster{Token: "t", Fingerprint: actual}, routes.OtherCluster{ID: "far", Token: "t", Fingerprint: actual}, []string{"Bearer t", "Bearer t"}, ""},
 		{"another certificate", routes.OtherCluster{Token: "t", Fingerprint: another}, routes.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
 	} {

@@ -135,11 +135,11 @@ type Controller struct {
 	eng       *engine.Engine
 	links     *satlink.Manager
 	snapshots *snapshotrunner.Taker
-	targets   *gatewayrunner.Keeper
-	files     *filerunner.Keeper
-	backups   *backuprunner.Shipper
+	targets   *gatewayrunner.Runner
+	files     *filerunner.Runner
+	backups   *backuprunner.Runner
 	// changeLog records the changes to the database. It is nil if automatic backups are disabled.
-	changeLog *pitr.Diary
+	changeLog *pitr.ChangeLog
 	api       http.Handler
 	endpoints []string
 	cluster   string

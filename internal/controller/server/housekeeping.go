@@ -113,7 +113,7 @@ func (c *Controller) backUpDatabase(ctx context.Context) {
 		return
 	}
 	for _, archive := range c.cfg.Archives {
-		name, err := pitr.Keeper{Archive: archive, Every: c.cfg.BackupInterval, Keep: c.cfg.BackupKeep, Export: export}.Once(ctx, time.Now())
+		name, err := pitr.Scheduler{Archive: archive, Every: c.cfg.BackupInterval, Keep: c.cfg.BackupKeep, Export: export}.BackupIfDue(ctx, time.Now())
 		if err != nil && ctx.Err() == nil {
 			c.cfg.Log.Error("database backup failed", "err", err)
 		} else if name != "" {

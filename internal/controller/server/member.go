@@ -51,7 +51,7 @@ type member struct {
 	leaseSeen, leaderSeen atomic.Pointer[time.Time]
 	heartbeats            heartbeats
 
-	intake rest.Intake
+	intake rest.BodyBuffer
 	// served is closed when all listeners have stopped.
 	served chan struct{}
 
@@ -61,7 +61,7 @@ type member struct {
 }
 
 func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, offer *autoHTTPS) error {
-	m := &member{cfg: cfg, db: db, listeners: listeners, offer: offer, leaderChanged: make(chan struct{}), served: make(chan struct{}), intake: rest.NewIntake()}
+	m := &member{cfg: cfg, db: db, listeners: listeners, offer: offer, leaderChanged: make(chan struct{}), served: make(chan struct{}), intake: rest.NewBodyBuffer()}
 	for _, t := range listeners {
 		m.secure = m.secure || t != nil
 	}
@@ -171,7 +171,7 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 			if !failing && ctx.Err() == nil {
 				m.cfg.Log.Error("failed to read the current leader", "err", err)
 			}
-		case watch.Gone(lease, now, ttl):
+		case watch.IsExpired(lease, now, ttl):
 			if lease.Until.After(now) {
 				now = lease.Until // the previous leader's clock is ahead of ours
 			}

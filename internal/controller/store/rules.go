@@ -7,23 +7,23 @@ import (
 	"unicode/utf8"
 )
 
-// CheckChange refuses a change that no back end can store: kind and key are
-// non-empty UTF-8 text, and data is JSON. A back end checks each change of a
-// batch before it writes the first.
+// CheckChange returns an error for a change that no backend can store. The kind and key must be non-empty
+// UTF-8 text, and the data must be JSON. A backend checks every change of a batch before it writes any of
+// them.
 func CheckChange(c Change) error {
 	switch {
 	case c.Kind == "" || !utf8.ValidString(c.Kind):
-		return fmt.Errorf("record kind %q is not a name", c.Kind)
+		return fmt.Errorf("invalid record kind %q", c.Kind)
 	case c.Key == "" || !utf8.ValidString(c.Key):
-		return fmt.Errorf("key %q of a %s record is not a name", c.Key, c.Kind)
+		return fmt.Errorf("invalid key %q for a %s record", c.Key, c.Kind)
 	case c.Data != nil && !json.Valid(c.Data):
-		return fmt.Errorf("data of %s record %q is not JSON", c.Kind, c.Key)
+		return fmt.Errorf("data of %s record %q is not valid JSON", c.Kind, c.Key)
 	}
 	return nil
 }
 
 // Outcome returns the final error of a retried write. If any attempt was unconfirmed, it adds
-// ErrUnknownOutcome: a later refusal or cancellation says nothing about the earlier attempt.
+// ErrUnknownOutcome, because a later rejection or cancellation says nothing about the earlier attempt.
 func Outcome(err error, unconfirmed bool) error {
 	if err == nil || !unconfirmed {
 		return err
@@ -31,42 +31,42 @@ func Outcome(err error, unconfirmed bool) error {
 	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }
 
-// Next is the lease after a holder asks for it at a time: renewed if the holder
-// has it, a new epoch if nobody alive has it, otherwise ErrHeld.
+// Next returns the lease that results when holder requests it at the time now. The lease is renewed if holder
+// already has it, and starts a new epoch if it is free or expired. Otherwise Next returns ErrHeld.
 func (l Lease) Next(holder string, now time.Time, ttl time.Duration) (Lease, error) {
 	if holder == "" || !utf8.ValidString(holder) {
-		return Lease{}, fmt.Errorf("lease holder %q is not a name", holder)
+		return Lease{}, fmt.Errorf("invalid lease holder %q", holder)
 	}
 	next := Lease{Epoch: l.Epoch, Holder: holder, Until: now.Add(ttl)}
-	alive := l.Holder != "" && now.Before(l.Until)
-	if alive && l.Holder != holder {
+	valid := l.Holder != "" && now.Before(l.Until)
+	if valid && l.Holder != holder {
 		return Lease{}, fmt.Errorf("%w: %s holds it until %s", ErrHeld, l.Holder, l.Until.UTC().Format(time.RFC3339))
 	}
-	if !alive {
+	if !valid {
 		next.Epoch++
 	}
 	return next, nil
 }
 
-// Fence refuses a write under mine when l is the lease that the database knows.
-func (l Lease) Fence(mine Lease) error {
-	if mine.Holder != "" && mine.Holder == l.Holder && mine.Epoch == l.Epoch {
+// Fence returns ErrDeposed unless the writer's lease matches l, the lease stored in the database.
+func (l Lease) Fence(writer Lease) error {
+	if writer.Holder != "" && writer.Holder == l.Holder && writer.Epoch == l.Epoch {
 		return nil
 	}
 	if l.Holder == "" {
-		return fmt.Errorf("%w: nobody holds the lease of epoch %d any more", ErrDeposed, mine.Epoch)
+		return fmt.Errorf("%w: the lease of epoch %d is no longer held", ErrDeposed, writer.Epoch)
 	}
 	return fmt.Errorf("%w: %s holds it in epoch %d", ErrDeposed, l.Holder, l.Epoch)
 }
 
-// Resigned is the lease after mine is given back. Giving it back twice is fine;
-// giving back another's is ErrDeposed.
-func (l Lease) Resigned(mine Lease) (Lease, error) {
+// Resigned returns the lease that results when held is released. Releasing a lease twice is allowed;
+// releasing another holder's lease returns ErrDeposed.
+func (l Lease) Resigned(held Lease) (Lease, error) {
 	free := Lease{Epoch: l.Epoch}
-	if l == free && mine.Epoch == l.Epoch && mine.Holder != "" {
+	if l == free && held.Epoch == l.Epoch && held.Holder != "" {
 		return free, nil
 	}
-	if err := l.Fence(mine); err != nil {
+	if err := l.Fence(held); err != nil {
 		return Lease{}, err
 	}
 	return free, nil

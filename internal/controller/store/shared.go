@@ -5,51 +5,51 @@ import (
 	"time"
 )
 
-// Shared is a store that several controllers use at the same time. One of them leads.
+// Shared is a store that several controllers use concurrently. One of them is the leader.
 type Shared interface {
 	Store
-	// Leader says who holds the lease, and what that controller has announced since it took
-	// it; nothing if it has not yet.
+	// Leader returns the current lease and the notice that its holder has announced since acquiring it. The
+	// notice is nil if there has been no announcement.
 	Leader(ctx context.Context) (Lease, []byte, error)
-	// Announce tells the other controllers something, such as how to reach the leader. It is
-	// fenced by the lease's epoch like a write, and is no part of the content.
+	// Announce publishes a notice to the other controllers, such as the leader's address. Like a write, it is
+	// fenced by the lease's epoch. The notice is not one of the records.
 	Announce(ctx context.Context, lease Lease, notice []byte) error
-	// Advance lets revision and epoch go beyond those that another database has given out, whose
-	// content is to be taken over: satellites would refuse a controller that begins below. It
-	// answers the lease in the new epoch, and the revision to write on.
+	// Advance raises the revision and epoch above those of another database whose content is about to be
+	// imported, because satellites reject a controller with lower values. It returns the lease in the new
+	// epoch and the base revision for the next write.
 	Advance(ctx context.Context, lease Lease, rev, epoch uint64) (Lease, uint64, error)
 }
 
-// KindHeldBack is the kind of records that say why nodes get no orders until an operator
-// agrees. Their data is a text.
-const KindHeldBack = "held-back"
+// KindSafeMode is the kind of the record that keeps the controller in safe mode until an operator confirms
+// the database. The record's data is the reason, as a string.
+const KindSafeMode = "held-back"
 
-// KeyHeldBack is the key of the one such record.
-const KeyHeldBack = "import"
+// KeySafeMode is the key of the only KindSafeMode record.
+const KeySafeMode = "import"
 
-// Notice is an announcement as it is stored: it ends with its epoch.
+// Notice is the stored form of an announcement. It is valid only during its epoch.
 type Notice struct {
 	Epoch uint64 `json:"epoch"`
 	Text  []byte `json:"text,omitempty"`
 }
 
-// Of gives the announcement of the leader.
-func (n Notice) Of(l Lease) []byte {
+// For returns the text of the notice if it was announced under the lease l, and nil otherwise.
+func (n Notice) For(l Lease) []byte {
 	if l.Holder == "" || n.Epoch != l.Epoch {
 		return nil
 	}
 	return n.Text
 }
 
-// Watch finds out that a leader is gone. It does not compare the clocks of two hosts: a
-// leader is gone when its lease has not been renewed for as long as it lasts.
+// Watch detects that a leader has failed. It does not compare the clocks of different hosts: a leader has
+// failed if its lease has not been renewed for a full lease duration.
 type Watch struct {
 	seen  Lease
 	since time.Time
 }
 
-// Gone tells, with a lease that was read at a time, whether another controller may take it.
-func (w *Watch) Gone(l Lease, now time.Time, ttl time.Duration) bool {
+// IsExpired reports whether another controller may acquire the lease l, which was read at the time now.
+func (w *Watch) IsExpired(l Lease, now time.Time, ttl time.Duration) bool {
 	if l.Holder == "" {
 		return true
 	}

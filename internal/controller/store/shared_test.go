@@ -7,27 +7,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// TestWatch: a leader whose clock is wrong is neither displaced while it lives, nor kept for
-// ever when it is gone.
+// TestWatch checks that a leader with a skewed clock keeps the lease while it renews it, and loses the lease
+// when it stops.
 func TestWatch(t *testing.T) {
 	const ttl = 4 * time.Second
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-	for _, clock := range []time.Duration{-time.Hour, 0, time.Hour} {
+	for _, skew := range []time.Duration{-time.Hour, 0, time.Hour} {
 		var w store.Watch
 		l := store.Lease{Epoch: 1, Holder: "a"}
-		for i := range 10 { // it renews its lease
+		for i := range 10 { // the leader renews its lease
 			at := now.Add(time.Duration(i) * time.Second)
-			l.Until = at.Add(clock + ttl)
-			if w.Gone(l, at, ttl) {
-				t.Errorf("clock off by %s: the leader is displaced after %d s", clock, i)
+			l.Until = at.Add(skew + ttl)
+			if w.IsExpired(l, at, ttl) {
+				t.Errorf("clock skew %s: the leader was displaced after %d s", skew, i)
 			}
 		}
 		died := now.Add(9 * time.Second)
-		if w.Gone(l, died.Add(ttl-1), ttl) || !w.Gone(l, died.Add(ttl), ttl) {
-			t.Errorf("clock off by %s: the lease does not end with its time", clock)
+		if w.IsExpired(l, died.Add(ttl-1), ttl) || !w.IsExpired(l, died.Add(ttl), ttl) {
+			t.Errorf("clock skew %s: the lease did not expire after its TTL", skew)
 		}
 	}
-	if w := new(store.Watch); !w.Gone(store.Lease{Epoch: 3}, now, ttl) {
-		t.Error("a lease that was given back is not free")
+	if w := new(store.Watch); !w.IsExpired(store.Lease{Epoch: 3}, now, ttl) {
+		t.Error("a released lease is not free")
 	}
 }

@@ -2,14 +2,14 @@ package store
 
 import "crypto/tls"
 
-// Source says where a database server is and how to get in.
+// Source holds the address and credentials of a database server.
 type Source struct {
-	// URL is in the form of the User's Guide, such as jdbc:postgresql://host/db.
+	// URL has the format described in the LINSTOR User's Guide, such as jdbc:postgresql://host/db.
 	URL string
-	// User and Password go before those in the URL.
+	// User and Password override the credentials in the URL.
 	User, Password string
-	// Prefix begins the keys in a key-value store that others use too.
+	// Prefix is prepended to all keys in a key-value store that is shared with other applications.
 	Prefix string
-	// TLS is for every connection; nil leaves it to the URL whether there is TLS.
+	// TLS is used for every connection. If it is nil, the URL determines whether TLS is used.
 	TLS *tls.Config
 }

@@ -1,11 +1,10 @@
-// Package store is the port through which the controller keeps its state. A back
-// end stores opaque records; every query and index lives in the model's World.
+// Package store defines the interface through which the controller persists its state. A backend stores
+// opaque records; all queries and indexes are in model.World.
 //
-// Invariant: Apply is atomic and durable. When it returns nil, all changes are
-// on stable storage; when it returns an error, none is, or (ErrUnknownOutcome)
-// the write may have been applied or may still be. After an unknown outcome the
-// caller reads back; it never undoes or deletes anything. storetest is the
-// definition of correct.
+// Invariant: Apply is atomic and durable. If it returns nil, all changes are on stable storage. If it returns
+// an error, none of them is, with one exception: after ErrUnknownOutcome the write may have been applied, or
+// may still be applied later. The caller must then read the state back, and must never undo or delete
+// anything. Package storetest defines the required behavior.
 package store
 
 import (
@@ -14,74 +13,74 @@ import (
 	"time"
 )
 
-// Record is one object as stored. Data is JSON.
+// Record is a stored object. Data is JSON.
 type Record struct {
 	Kind string
 	Key  string
-	// Rev is the revision that wrote the record last.
+	// Rev is the revision that last wrote the record.
 	Rev  uint64
 	Data []byte
 }
 
-// Change writes a record, or deletes it when Data is nil.
+// Change writes a record, or deletes it if Data is nil.
 type Change struct {
 	Kind string
 	Key  string
 	Data []byte
 }
 
-// Bad is a record that could not be read. It is kept as it is (quarantined) and
-// reported; everything else is served.
+// Bad describes a record that could not be read. The record is quarantined unchanged and reported, and all
+// other records are served.
 type Bad struct {
-	Kind string
-	Key  string
-	Why  string
-	// Lost tells that definitions are missing because of it: what nodes would be told by
-	// the rest may be wrong, until an operator agrees to it.
+	Kind   string
+	Key    string
+	Reason string
+	// Lost means that definitions are missing as a result. Instructions derived from the remaining records
+	// may be wrong, so an operator must confirm the database first.
 	Lost bool
 }
 
-// Snapshot is the whole content of a store.
+// Snapshot is the entire content of a store.
 type Snapshot struct {
 	Rev     uint64
 	Records []Record
 	Bad     []Bad
 }
 
-// Lease says that its holder alone may write, until it expires or is lost.
+// Lease gives its holder the exclusive right to write, until it expires or is lost.
 type Lease struct {
-	// Epoch grows with each new holder; satellites refuse a lower one.
+	// Epoch increases with each new holder. Satellites reject instructions from a lower epoch.
 	Epoch  uint64
 	Holder string
-	// Until is when the lease ends unless renewed.
+	// Until is when the lease expires unless it is renewed.
 	Until time.Time
 }
 
-// Errors that a back end returns, to be matched with errors.Is.
+// Errors returned by backends. Match them with errors.Is.
 var (
 	// ErrStale means that the store is not at the base revision.
-	ErrStale = errors.New("the database has moved on")
-	// ErrDeposed means that another controller holds the lease now.
+	ErrStale = errors.New("the database was modified concurrently")
+	// ErrDeposed means that the caller no longer holds the lease.
 	ErrDeposed = errors.New("another controller has taken over this database")
-	// ErrHeld means that another controller holds the lease and is alive.
-	ErrHeld = errors.New("another controller uses this database")
+	// ErrHeld means that another controller holds a lease that has not expired.
+	ErrHeld = errors.New("the database is in use by another controller")
 	// ErrFull means that there is no space left for the database.
 	ErrFull = errors.New("no space left for the database")
-	// ErrUnknownOutcome means that a write may or may not have happened.
-	ErrUnknownOutcome = errors.New("it is not known whether the write happened")
+	// ErrUnknownOutcome means that a write may or may not have been applied.
+	ErrUnknownOutcome = errors.New("the outcome of the write is unknown")
 )
 
-// Store is one database.
+// Store is a database backend.
 type Store interface {
-	// Load reads everything. A record that cannot be read goes into Bad.
+	// Load reads all records. Unreadable records are listed in Snapshot.Bad.
 	Load(ctx context.Context) (Snapshot, error)
-	// Apply writes a batch as revision base+1, fenced by base and by the lease's
-	// epoch, and answers the new revision.
+	// Apply writes a batch as revision base+1 and returns the new revision. The write is fenced by base and
+	// by the lease's epoch.
 	Apply(ctx context.Context, lease Lease, base uint64, changes []Change) (uint64, error)
-	// Lead takes or renews the lease for a holder at a time. A holder that is
-	// alive is not displaced: ErrHeld.
+	// Lead acquires or renews the lease for holder at the time now. It returns ErrHeld if another holder's
+	// lease has not expired.
 	Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (Lease, error)
-	// Resign gives the lease back, so that the next controller need not wait.
+	// Resign releases the lease, so that the next controller does not have to wait for it to expire.
 	Resign(ctx context.Context, lease Lease) error
 	Close() error
 }

@@ -1,7 +1,8 @@
-// Package drbdmetrics exports a node's DRBD state to Prometheus. It uses the metric names, labels and units of
-// drbd-reactor, so that existing dashboards and alerts keep working.
+// Package drbdmetrics exports a node's DRBD state to Prometheus. It uses the metric names, labels and units
+// of drbd-reactor, so that existing dashboards and alerts keep working.
 //
-// Invariant: it never changes DRBD's state, and it listens only on addresses that a configuration file names.
+// Invariants: it never changes DRBD's state, and it listens only on the addresses given in a configuration
+// file.
 package drbdmetrics
 
 import (
@@ -92,7 +93,7 @@ func objectsByType(events string) map[string][]fields {
 func (m metric) value(f fields) uint64 {
 	if m.factor == 0 {
 		// The suspended field contains the reason instead of "yes".
-		return bit(!slices.Contains([]string{"", "no", "unknown"}, f[m.field]))
+		return boolToInt(!slices.Contains([]string{"", "no", "unknown"}, f[m.field]))
 	}
 	n, err := strconv.ParseUint(f[m.field], 10, 63)
 	if err != nil {
@@ -101,7 +102,7 @@ func (m metric) value(f fields) uint64 {
 	return n * m.factor
 }
 
-func bit(set bool) uint64 {
+func boolToInt(set bool) uint64 {
 	if set {
 		return 1
 	}
@@ -111,22 +112,22 @@ func bit(set bool) uint64 {
 // render converts the output of drbdsetup events2 and drbdadm --version to the Prometheus text format.
 func render(events, versions string, withEnums bool) []byte {
 	var b bytes.Buffer
-	head := func(name, kind, help string) { fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind) }
+	writeHeader := func(name, kind, help string) { fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind) }
 	version := func(key string) string {
 		_, rest, _ := strings.Cut(versions, key+"=")
 		value, _, _ := strings.Cut(rest, "\n")
 		return value
 	}
 	objects := objectsByType(events)
-	head("drbdreactor_up", gauge, "Always 1.")
+	writeHeader("drbdreactor_up", gauge, "Always 1.")
 	b.WriteString("drbdreactor_up 1\n")
-	head("drbd_version", gauge, "Versions of the kernel module and the tools, as labels.")
+	writeHeader("drbd_version", gauge, "Versions of the kernel module and the tools, as labels.")
 	fmt.Fprintf(&b, "drbd_version{kmod=%q,utils=%q} 1\n", version("DRBD_KERNEL_VERSION"), version("DRBDADM_VERSION"))
-	head("drbd_resource_resources", gauge, "Number of resources on this node.")
+	writeHeader("drbd_resource_resources", gauge, "Number of resources on this node.")
 	fmt.Fprintf(&b, "drbd_resource_resources %d\n", len(objects["resource"]))
 	for _, m := range metrics {
 		name := "drbd_" + m.object + "_" + m.name
-		head(name, m.kind, m.help)
+		writeHeader(name, m.kind, m.help)
 		for _, f := range objects[m.object] {
 			fmt.Fprintf(&b, "%s{%s} %d\n", name, f.labels(), m.value(f))
 		}
@@ -135,10 +136,10 @@ func render(events, versions string, withEnums bool) []byte {
 		return b.Bytes()
 	}
 	for _, e := range enums {
-		head(e.name, gauge, "1 for the current state.")
+		writeHeader(e.name, gauge, "1 for the current state.")
 		for _, f := range objects[e.object] {
 			for value := range strings.FieldsSeq(e.values) {
-				fmt.Fprintf(&b, "%s{%s,%[1]s=%[3]q} %d\n", e.name, f.labels(), value, bit(f[e.field] == value))
+				fmt.Fprintf(&b, "%s{%s,%[1]s=%[3]q} %d\n", e.name, f.labels(), value, boolToInt(f[e.field] == value))
 			}
 		}
 	}

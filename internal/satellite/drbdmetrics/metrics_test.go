@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestNamesAndUnits checks that the metrics match those that dashboards for drbd-reactor expect.
+// TestNamesAndUnits checks that the metrics have the names and units that drbd-reactor dashboards expect.
 func TestNamesAndUnits(t *testing.T) {
 	const events = `exists resource name:r0 role:Primary suspended:quorum may_promote:no promotion_score:10102
 exists connection name:r0 peer-node-id:2 conn-name:n3 connection:Connecting role:Unknown congested:no ap-in-flight:8 rs-in-flight:0

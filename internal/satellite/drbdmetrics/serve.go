@@ -94,11 +94,11 @@ func (h *handler) collect(ctx context.Context) ([]byte, error) {
 	defer cancel()
 	events, err := hostio.RunChecked(ctx, h.host, hostio.Command("drbdsetup", "events2", "--now", "--full", "--statistics"))
 	if err != nil {
-		return nil, fmt.Errorf("read the state of DRBD: %w", err)
+		return nil, fmt.Errorf("cannot read the DRBD state: %w", err)
 	}
 	versions, err := hostio.RunChecked(ctx, h.host, hostio.Command("drbdadm", "--version"))
 	if err != nil {
-		return nil, fmt.Errorf("read the version of DRBD: %w", err)
+		return nil, fmt.Errorf("cannot read the DRBD version: %w", err)
 	}
 	return render(string(events.Stdout), string(versions.Stdout), h.enums), nil
 }

@@ -29,12 +29,12 @@ func TestGuard(t *testing.T) {
 		"the satellite resumed I/O":                          {request + releasedLine, ""},
 		"the satellite was killed":                           {request, both},
 		"the satellite was killed while writing the release": {request + "rele", both},
-		"the time is up":                                     {strings.Replace(request, "3600000", "1", 1), both},
+		"timeout": {strings.Replace(request, "3600000", "1", 1), both},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := &recorder{}
 			in := io.Reader(strings.NewReader(tc.in))
-			if strings.HasPrefix(name, "the time") {
+			if name == "timeout" {
 				blocking, pipeWriter := io.Pipe()
 				defer pipeWriter.Close()
 				in = io.MultiReader(in, blocking)

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/k8s/internal/affinity/follow"
+	"github.com/holdfast-storage/holdfast/k8s/internal/affinity/updater"
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
 )
@@ -22,7 +22,7 @@ var version = "dev"
 func main() {
 	var (
 		level slog.Level
-		cfg   follow.Config
+		cfg   updater.Config
 		conn  = connect.Settings{UserAgent: "holdfast-affinity/" + version}
 	)
 	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
@@ -45,7 +45,7 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, cfg follow.Config, conn connect.Settings) (err error) {
+func run(ctx context.Context, cfg updater.Config, conn connect.Settings) (err error) {
 	if cfg.Interval <= 0 {
 		return fmt.Errorf("--reconcile-rate must be greater than 0")
 	}
@@ -55,6 +55,6 @@ func run(ctx context.Context, cfg follow.Config, conn connect.Settings) (err err
 	if cfg.Kube, err = kube.Client(conn.UserAgent); err != nil {
 		return err
 	}
-	follow.New(cfg).Run(ctx)
+	updater.New(cfg).Run(ctx)
 	return nil
 }

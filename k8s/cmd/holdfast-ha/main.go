@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -73,7 +74,7 @@ func run(ctx context.Context, s settings) error {
 		agent.New(s.agent).Run(ctx)
 		_ = srv.Close()
 	}()
-	if err := <-failed; err != http.ErrServerClosed {
+	if err := <-failed; !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("cannot serve /healthz: %w", err)
 	}
 	return nil

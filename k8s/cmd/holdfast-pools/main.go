@@ -16,14 +16,14 @@ import (
 
 	"github.com/holdfast-storage/holdfast/k8s/internal/connect"
 	"github.com/holdfast-storage/holdfast/k8s/internal/kube"
-	"github.com/holdfast-storage/holdfast/k8s/internal/tags/offer"
+	"github.com/holdfast-storage/holdfast/k8s/internal/tags/discovery"
 )
 
 var version = "dev"
 
 func main() {
 	var level slog.Level
-	cfg := offer.Config{Run: runCommand}
+	cfg := discovery.Config{Run: runCommand}
 	conn := connect.Settings{UserAgent: "holdfast-pools/" + version}
 	flag.StringVar(&cfg.Node, "node-name", os.Getenv("NODE_NAME"), "name of this node")
 	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
@@ -41,7 +41,7 @@ func main() {
 	}
 }
 
-func watch(ctx context.Context, cfg offer.Config, conn connect.Settings, interval time.Duration) (err error) {
+func watch(ctx context.Context, cfg discovery.Config, conn connect.Settings, interval time.Duration) (err error) {
 	if cfg.Node == "" || interval <= 0 {
 		return fmt.Errorf("--node-name (or NODE_NAME) must be set, and --interval must be greater than 0")
 	}
@@ -51,7 +51,7 @@ func watch(ctx context.Context, cfg offer.Config, conn connect.Settings, interva
 	if cfg.Kube, err = kube.Client(conn.UserAgent); err != nil {
 		return err
 	}
-	w := offer.New(cfg)
+	w := discovery.New(cfg)
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for ctx.Err() == nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,7 +34,7 @@ func TestExecArgs(t *testing.T) {
 		"node create a 10.0.0.1:x":       "node create a 10.0.0.1:x",
 	} {
 		got, err := execArgs(fakeKubectl, strings.Fields(line), false)
-		if err != nil || !reflect.DeepEqual(got, append(start[:len(start):len(start)], strings.Fields(want)...)) {
+		if err != nil || !reflect.DeepEqual(got, slices.Concat(start, strings.Fields(want))) {
 			t.Errorf("%s: got %v, %v", line, got, err)
 		}
 	}

@@ -25,8 +25,7 @@ func main() {
 	c := exec.Command("kubectl", args...)
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, os.Stdout, os.Stderr
 	err = c.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		os.Exit(exit.ExitCode())
 	}
 	if err != nil {
@@ -38,8 +37,7 @@ func main() {
 // kubectl runs kubectl against its current context and returns the output.
 func kubectl(args ...string) (string, error) {
 	out, err := exec.Command("kubectl", args...).Output()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return "", fmt.Errorf("%s", exit.Stderr)
 	}
 	return string(out), err

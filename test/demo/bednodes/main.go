@@ -1,9 +1,9 @@
-// Command bednodes stands for the satellites and the DRBD of the Kubernetes testbed, on a kernel
-// without DRBD. Node nN of k8s/testbed/bed.sh gets a simulated machine whose satellite listens on
-// port 1336N. The machine has power while the node has, and uses a DRBD device while the node has
-// mounted the loop device that stands for it.
+// Command bednodes simulates the satellites and DRBD for the Kubernetes testbed on a kernel without DRBD.
+// Node nN of k8s/testbed/bed.sh gets a simulated host whose satellite listens on port 1336N. The simulated
+// host is powered on while the node is, and holds a DRBD device open while the node has mounted the loop
+// device that represents it.
 //
-// It ends with an error when a node has mounted a volume that DRBD would have refused.
+// The command exits with an error if a node mounts a volume that DRBD would have refused to promote.
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-// pingTime is how long DRBD takes by default, at most, to notice a dead peer.
+// pingTime is the longest time that DRBD needs, with default settings, to detect a dead peer.
 const pingTime = 10500 * time.Millisecond
 
 func main() {
@@ -38,7 +38,7 @@ func main() {
 		simhost.NewLVM(m)
 		m.AddDisk("/dev/nvme1n1", "small", 10<<30)
 		m.AddDisk("/dev/nvme2n1", "large", 100<<30)
-		n := node{machine: m, folder: filepath.Join(os.Args[1], m.Name()), port: 13360 + i, devices: os.Args[2:]}
+		n := node{machine: m, dir: filepath.Join(os.Args[1], m.Name()), port: 13360 + i, devices: os.Args[2:]}
 		g.Go(func() error { return n.follow(ctx) })
 	}
 	fmt.Fprintln(os.Stderr, "bednodes:", g.Wait())
@@ -47,7 +47,7 @@ func main() {
 
 type node struct {
 	machine *simhost.Machine
-	folder  string
+	dir     string
 	port    int
 	devices []string
 }
@@ -66,7 +66,7 @@ func (n node) follow(ctx context.Context) error {
 	return nil
 }
 
-// run runs the satellite until the node loses its power.
+// run runs the satellite until the node is powered off.
 func (n node) run(ctx context.Context) error {
 	n.machine.Restart()
 	ctx, stop := context.WithCancel(ctx)
@@ -74,7 +74,7 @@ func (n node) run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		return satserver.Run(ctx, satserver.Config{Listen: fmt.Sprint(":", n.port), Node: n.machine.Name(), Host: n.machine.Process(),
-			StateDir: filepath.Join(n.folder, "satellite"), ClaimTime: time.Hour, Workers: 2, Log: slog.With("node", n.machine.Name()), Version: "simulated"})
+			StateDir: filepath.Join(n.dir, "satellite"), ClaimTime: time.Hour, Workers: 2, Log: slog.With("node", n.machine.Name()), Version: "simulated"})
 	})
 	g.Go(func() error {
 		defer stop()
@@ -109,9 +109,9 @@ func (n node) mirrorMounts(ctx context.Context) error {
 	return nil
 }
 
-// mounts reads the mount table of the node's first process, which is gone without power.
+// mounts reads the mount table of the node's init process, which only exists while the node is powered on.
 func (n node) mounts() (table string, on bool) {
-	pid, err := os.ReadFile(filepath.Join(n.folder, "init"))
+	pid, err := os.ReadFile(filepath.Join(n.dir, "init"))
 	if err != nil || len(pid) == 0 {
 		return "", false
 	}

@@ -1,6 +1,5 @@
-// Command simnodes runs many satellites on simulated machines in one process, each
-// on a port of its own, so that a cluster can be tried without root and without
-// storage. Nothing on this machine is touched.
+// Command simnodes runs many satellites on simulated hosts in one process, each on its own port, so that a
+// cluster can be tried without root privileges or storage. It touches no real device.
 package main
 
 import (
@@ -22,9 +21,9 @@ import (
 
 func main() {
 	nodes := flag.Int("nodes", 3, "number of simulated nodes")
-	port := flag.Int("port", 13366, "port of the first node; the others follow")
+	port := flag.Int("port", 13366, "port of the first node; the others use consecutive ports")
 	size := flag.Int64("pool-gib", 100, "size of each node's pool")
-	state := flag.String("state", "", "folder for the satellites' state")
+	state := flag.String("state", "", "directory for the satellites' state")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -46,8 +45,8 @@ func main() {
 	}
 }
 
-// machine has a pool for data and a small one for caches and metadata, an empty disk,
-// and what the layers above the storage need.
+// machine returns a simulated host with a data pool, a small pool for caches and metadata, an empty disk, and
+// support for all layers.
 func machine(name string, poolBytes int64, network *simhost.Network, fabric *simhost.Fabric) *simhost.Machine {
 	m := simhost.NewMachine(name)
 	simhost.NewDRBD(m, network)

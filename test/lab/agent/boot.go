@@ -21,14 +21,14 @@ const (
 	labDir     = "/run/lab"
 )
 
-// boot takes the machine from the initial RAM disk to the shell script on the
-// root file system. It returns only when it failed.
+// boot switches from the initramfs to the root file system and executes the init script there. It returns
+// only on failure.
 func boot() error {
 	if err := mountKernelFilesystems(); err != nil {
 		return err
 	}
-	if probing() {
-		return answerProbe()
+	if isProbeBoot() {
+		return replyToProbe()
 	}
 	if err := loadModules("/modules"); err != nil {
 		return err
@@ -39,7 +39,7 @@ func boot() error {
 	if err := mount(rootDevice, newRoot, "ext4", unix.MS_NOATIME); err != nil {
 		return err
 	}
-	if err := carryOver(); err != nil {
+	if err := moveFromInitramfs(); err != nil {
 		return err
 	}
 	if err := switchRoot(); err != nil {
@@ -61,7 +61,7 @@ func mountKernelFilesystems() error {
 
 func mount(source, dir, kind string, flags uintptr) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make mount point: %w", err)
+		return fmt.Errorf("create mount point: %w", err)
 	}
 	if err := unix.Mount(source, dir, kind, flags, ""); err != nil {
 		return fmt.Errorf("mount %s on %s: %w", source, dir, err)
@@ -69,12 +69,12 @@ func mount(source, dir, kind string, flags uintptr) error {
 	return nil
 }
 
-func probing() bool {
+func isProbeBoot() bool {
 	line, err := os.ReadFile("/proc/cmdline")
 	return err == nil && strings.Contains(string(line), wire.ProbeArgument)
 }
 
-func answerProbe() error {
+func replyToProbe() error {
 	console, err := os.OpenFile("/dev/console", os.O_WRONLY, 0)
 	if err != nil {
 		return fmt.Errorf("open console: %w", err)
@@ -83,8 +83,7 @@ func answerProbe() error {
 	return fmt.Errorf("restart: %w", unix.Reboot(unix.LINUX_REBOOT_CMD_RESTART))
 }
 
-// loadModules loads the files of a folder in the order of their names, which is
-// the order of their dependencies.
+// loadModules loads the kernel modules in dir in name order, which is their dependency order.
 func loadModules(dir string) error {
 	files, err := filepath.Glob(filepath.Join(dir, "*.ko"))
 	if err != nil {
@@ -121,13 +120,14 @@ func waitFor(path string) error {
 	return fmt.Errorf("device %s did not appear within a minute", path)
 }
 
-// carryOver copies what the running system needs of the RAM disk and frees the rest.
-func carryOver() error {
+// moveFromInitramfs copies the agent and the init script to the new root and frees the memory of the
+// initramfs.
+func moveFromInitramfs() error {
 	if err := mount("tmpfs", newRoot+"/run", "tmpfs", 0); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(newRoot+labDir, 0o755); err != nil {
-		return fmt.Errorf("make %s: %w", labDir, err)
+		return fmt.Errorf("create %s: %w", labDir, err)
 	}
 	for _, c := range []struct{ from, to string }{{"/init", "agent"}, {"/lab-init", "init"}} {
 		if err := copyFile(c.from, filepath.Join(newRoot+labDir, c.to)); err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/wire"
 )
 
-// handlePut writes a file durably: the host may cut the power right after.
+// handlePut writes a file durably, because the host may power the VM off immediately afterward.
 func handlePut(w http.ResponseWriter, r *http.Request) {
 	path := r.URL.Query().Get("path")
 	mode, err := strconv.ParseUint(r.URL.Query().Get("mode"), 8, 32)
@@ -50,7 +50,7 @@ func putFile(path string, mode os.FileMode, body io.Reader) error {
 	if err := f.Sync(); err != nil {
 		return fmt.Errorf("put %s: %w", path, err)
 	}
-	// A running program's file cannot be written over, but it can be replaced.
+	// The binary of a running process cannot be overwritten, but it can be replaced.
 	if err := os.Rename(tmp, path); err != nil {
 		return fmt.Errorf("put %s: %w", path, err)
 	}
@@ -80,26 +80,26 @@ func handleGet(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer f.Close()
-	_, _ = io.Copy(w, f) // a torn transfer is seen by the reader
+	_, _ = io.Copy(w, f) // the client detects a truncated transfer
 }
 
 func handleClock(w http.ResponseWriter, r *http.Request) {
-	var want wire.Clock
-	if !decode(w, r, &want) {
+	var req wire.Clock
+	if !decode(w, r, &req) {
 		return
 	}
-	now := unix.NsecToTimespec(time.Unix(0, want.UnixNano).UnixNano())
+	now := unix.NsecToTimespec(time.Unix(0, req.UnixNano).UnixNano())
 	if err := unix.ClockSettime(unix.CLOCK_REALTIME, &now); err != nil {
 		http.Error(w, "set clock: "+err.Error(), http.StatusUnprocessableEntity)
 		return
 	}
-	if err := stirRandom(want.Entropy); err != nil {
+	if err := reseedRandom(req.Entropy); err != nil {
 		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 	}
 }
 
-// stirRandom feeds the kernel's pool, credited, and has it used at once.
-func stirRandom(seed []byte) error {
+// reseedRandom adds credited entropy to the kernel's pool and forces a reseed.
+func reseedRandom(seed []byte) error {
 	f, err := os.OpenFile("/dev/random", os.O_RDWR, 0)
 	if err != nil {
 		return fmt.Errorf("open random pool: %w", err)
@@ -112,7 +112,7 @@ func stirRandom(seed []byte) error {
 	pool.size = int32(copy(pool.data[:], seed))
 	pool.bits = pool.size * 8
 	if err := ioctl(f, unix.RNDADDENTROPY, uintptr(unsafe.Pointer(&pool))); err != nil {
-		return fmt.Errorf("stir random pool: %w", err)
+		return fmt.Errorf("add entropy: %w", err)
 	}
 	if err := ioctl(f, unix.RNDRESEEDCRNG, 0); err != nil {
 		return fmt.Errorf("reseed random generator: %w", err)

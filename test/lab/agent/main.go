@@ -1,12 +1,11 @@
 //go:build linux
 
-// Command agent is the host's hand inside a lab machine. As the first process of
-// the initial RAM disk it loads what is needed to reach the root file system and
-// hands over to a shell script there; started by that script it serves the
-// requests of package wire over HTTP.
+// Command agent runs inside a lab VM and executes requests from the host. As PID 1 in the initramfs, it loads
+// the modules for the root file system and executes the init script there. That script starts the agent
+// again, which then serves the requests of package wire over HTTP.
 //
-// Invariant: it is one static binary without state. It must not be used outside
-// a throw-away machine: it runs whatever it is told, as root, unauthenticated.
+// The agent is a stateless static binary. Never use it outside a disposable VM: it runs arbitrary commands as
+// root, without authentication.
 package main
 
 import (
@@ -22,8 +21,7 @@ import (
 
 func main() {
 	if os.Getpid() == 1 {
-		// The kernel panics when the first process ends, so the reason has to be
-		// on the console before.
+		// The kernel panics when PID 1 exits, so print the reason to the console first.
 		err := boot()
 		fmt.Fprintln(os.Stderr, "lab agent: boot:", err)
 		os.Exit(1)

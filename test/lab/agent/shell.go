@@ -47,10 +47,10 @@ func handleShell(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", wire.ShellProtocol)
 	go func() {
 		_, _ = io.Copy(master, buf)
-		// The user's side is gone: end what still reads from the terminal.
+		// The client has disconnected: hang up the processes that still use the terminal.
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGHUP)
 	}()
-	// Ends with an I/O error once the last process has closed the terminal.
+	// The copy ends with an I/O error when the last process closes the terminal.
 	_, _ = io.Copy(conn, master)
 }
 
@@ -70,13 +70,13 @@ func openTerminal(rows, cols uint16) (master, slave *os.File, err error) {
 		return nil, nil, fmt.Errorf("find terminal: %w", err)
 	}
 	if rows > 0 && cols > 0 {
-		// A wrong size only looks wrong.
+		// A wrong window size is only cosmetic.
 		_ = unix.IoctlSetWinsize(fd, unix.TIOCSWINSZ, &unix.Winsize{Row: rows, Col: cols})
 	}
 	slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
 		master.Close()
-		return nil, nil, fmt.Errorf("open terminal's other end: %w", err)
+		return nil, nil, fmt.Errorf("open terminal slave: %w", err)
 	}
 	return master, slave, nil
 }

@@ -1,5 +1,5 @@
-// Command labctl opens a shell in a machine of the VM lab, serves the lab to shell scripts, or removes the lab's
-// cache. Scenarios are run by go test, see package lab.
+// Command labctl opens a shell in a lab VM, lets shell scripts control the lab, or removes the lab's cache.
+// Scenarios are run by go test; see package lab.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-const usage = "usage: labctl shell <node number> [folder of binaries] | labctl serve <socket> | labctl clean"
+const usage = "usage: labctl shell <node number> [binary directory] | labctl serve <socket> | labctl clean"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -40,14 +40,14 @@ func command(ctx context.Context, args []string) error {
 	case len(args) >= 2 && len(args) <= 3 && args[0] == "shell":
 		node, err := strconv.Atoi(args[1])
 		if err != nil || node < 1 || node > vm.MaxNodes {
-			return fmt.Errorf("node is %q; give a number from 1 to %d (make lab-shell N=1)", args[1], vm.MaxNodes)
+			return fmt.Errorf("invalid node %q: use a number from 1 to %d (make lab-shell N=1)", args[1], vm.MaxNodes)
 		}
 		return shell(ctx, config, node, append(args[2:], "")[0])
 	}
 	return errors.New(usage)
 }
 
-// shell joins a running lab, or runs one for as long as the shell lives.
+// shell attaches to a running lab, or starts a lab that runs until the shell exits.
 func shell(ctx context.Context, config vm.Config, node int, binaries string) error {
 	lab, err := vm.Open(ctx, config)
 	if errors.Is(err, vm.ErrRunning) {

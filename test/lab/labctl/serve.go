@@ -75,7 +75,7 @@ func control(n *vm.Node, r *http.Request, body string) (string, error) {
 	return "", fmt.Errorf("unknown action %q; use run, extend, off or on", r.PathValue("action"))
 }
 
-// action is a handler that turns the request's body into the response's.
+// action is a handler that maps a request body to a response body.
 type action func(r *http.Request, body string) (string, error)
 
 func (a action) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// report is the output of a command whose exit code tells the state of the cluster.
+// report returns the output of a command whose exit code reflects the health of the cluster, ignoring that
+// code.
 func (c cluster) report(ctx context.Context, args ...string) string {
 	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient, "--no-color"}, args...)...)
 	if err != nil && out == "" {
@@ -18,12 +19,12 @@ func (c cluster) report(ctx context.Context, args ...string) string {
 	return out
 }
 
-// awaitOutput waits until a command prints some words, wherever it wraps its lines.
-func (c cluster) awaitOutput(ctx context.Context, t *testing.T, words string, args ...string) {
+// awaitOutput waits until the output of a command contains text, regardless of line wrapping.
+func (c cluster) awaitOutput(ctx context.Context, t *testing.T, text string, args ...string) {
 	t.Helper()
-	c.await(ctx, t, "the words '"+words+"'", func() (bool, string) {
+	c.await(ctx, t, "the output '"+text+"'", func() (bool, string) {
 		out := c.report(ctx, args...)
-		return strings.Contains(strings.Join(strings.Fields(out), " "), words), out
+		return strings.Contains(strings.Join(strings.Fields(out), " "), text), out
 	})
 }
 
@@ -33,7 +34,7 @@ type advice struct{ Text, Node, Command string }
 func (c cluster) advice(ctx context.Context, t *testing.T, resource string) []advice {
 	t.Helper()
 	var diagnosis struct{ Findings []struct{ Advice []advice } }
-	do(t, json.Unmarshal([]byte(c.client(ctx, t, "-m", "doctor", resource)), &diagnosis))
+	noError(t, json.Unmarshal([]byte(c.client(ctx, t, "-m", "doctor", resource)), &diagnosis))
 	var out []advice
 	for _, f := range diagnosis.Findings {
 		out = append(out, f.Advice...)

@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// allOutdated: all copies of a volume are there, are the same, and are called outdated. None
-// can be newer, so the doctor has them used again, with and without a node that has no disk, and
-// with stale out-of-sync marks between two of three nodes.
+// allOutdated tests resources whose replicas are all online and identical, but Outdated. No newer data can
+// exist, so the doctor must make them UpToDate again: with and without a diskless replica, and with stale
+// out-of-sync marks between two of three nodes.
 func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "three", "40M")
@@ -19,41 +19,42 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitDisks(ctx, t, "three", upToDate, upToDate, upToDate)
 	c.awaitDisks(ctx, t, "marked", upToDate, upToDate, upToDate)
 	c.awaitListed(ctx, t, "two", 2)
-	copies := map[string][]*vm.Node{"three": l.Nodes(), "marked": l.Nodes(), "two": c.copies(ctx, t, "two")}
+	diskful := map[string][]*vm.Node{"three": l.Nodes(), "marked": l.Nodes(), "two": c.diskfulNodes(ctx, t, "two")}
 	want := map[string]string{}
-	for name, nodes := range copies {
+	for name, nodes := range diskful {
 		want[name] = overwrite(ctx, t, nodes[0], c.device(ctx, t, nodes[0], name))
 	}
-	for _, n := range copies["three"] {
-		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
+	for _, n := range diskful["three"] {
+		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
 	c.markStale(ctx, t, l.Node(2), "marked", "n3")
-	for name, nodes := range copies {
+	for name, nodes := range diskful {
 		for _, n := range nodes {
 			minor := strings.TrimPrefix(c.device(ctx, t, n, name), "/dev/drbd")
 			must(ctx, t, n, "drbdsetup", "down", name)
 			must(ctx, t, n, "drbdmeta", "--force", minor, "v09", "/dev/vg/"+name+"_00000", "internal", "outdate")
 		}
 	}
-	// A handshake on a new connection clears the marks; one for a disk that is attached later does not.
+	// The handshake of a new connection clears the marks; the handshake for a disk that is attached later
+	// does not.
 	must(ctx, t, l.Node(1), "drbdadm", "up", "marked")
 	must(ctx, t, l.Node(2), "drbdadm", "up", "marked")
 	script(ctx, t, l.Node(3), "drbdadm adjust --skip-disk marked; drbdsetup wait-connect-resource marked")
-	do(t, l.StartSatellites(ctx))
-	for name, nodes := range copies {
+	noError(t, l.StartSatellites(ctx))
+	for name, nodes := range diskful {
 		for _, n := range nodes {
-			c.await(ctx, t, "good data of "+name+" on "+n.Name(), func() (bool, string) {
+			c.await(ctx, t, "UpToDate data of "+name+" on "+n.Name(), func() (bool, string) {
 				out, _ := n.Shell(ctx, "drbdsetup status "+name)
 				return strings.Count(out, ":UpToDate") == len(nodes) && !strings.Contains(out, "replication:"), out
 			})
 		}
-		for _, n := range copies["three"] {
+		for _, n := range diskful["three"] {
 			if got := sum(ctx, t, n, c.device(ctx, t, n, name)); got != want[name] {
 				t.Errorf("%s reads %s of %s, want %s", n.Name(), got, name, want[name])
 			}
 		}
 		if log := c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 100); !strings.Contains(log, "action=trust res="+name) {
-			t.Errorf("the doctor had nothing to do with %s:\n%s", name, log)
+			t.Errorf("the doctor did not repair %s:\n%s", name, log)
 		}
 	}
 }
@@ -72,8 +73,8 @@ func (c cluster) markStale(ctx context.Context, t *testing.T, n *vm.Node, resour
 	}
 }
 
-// copies are the nodes that have a disk of a resource.
-func (c cluster) copies(ctx context.Context, t *testing.T, resource string) []*vm.Node {
+// diskfulNodes returns the nodes that have a diskful replica of a resource.
+func (c cluster) diskfulNodes(ctx context.Context, t *testing.T, resource string) []*vm.Node {
 	t.Helper()
 	var out []*vm.Node
 	for i := 1; i <= 3; i++ {

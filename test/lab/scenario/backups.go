@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-storage/holdfast/test/s3"
 )
 
-// bucketAt is where the S3 server of a scenario listens on node 1.
-const bucketAt = "http://10.77.0.1:7070"
+// s3Endpoint is the address of the S3 server on node 1.
+const s3Endpoint = "http://10.77.0.1:7070"
 
-// startBucket runs an S3 server with the bucket "backups" on node 1, and makes it the remote "store".
+// startBucket starts an S3 server with the bucket "backups" on node 1 and registers it as the remote "store".
 func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.startS3(ctx, t)
@@ -24,45 +24,45 @@ func (c cluster) startBucket(ctx context.Context, t *testing.T) {
 
 func (c cluster) startS3(ctx context.Context, t *testing.T) {
 	t.Helper()
-	program, err := s3.BuildServer(ctx, t.TempDir())
-	do(t, err)
-	f, err := os.Open(program)
-	do(t, err)
-	defer f.Close() // it was only read
+	binary, err := s3.BuildServer(ctx, t.TempDir())
+	noError(t, err)
+	f, err := os.Open(binary)
+	noError(t, err)
+	defer f.Close() // read-only
 	n := c.lab.Node(1)
-	do(t, n.Put(ctx, "/usr/local/bin/versitygw", 0o755, f))
+	noError(t, n.Put(ctx, "/usr/local/bin/versitygw", 0o755, f))
 	script(ctx, t, n, "mkdir -p /srv/s3/backups")
 	_, err = n.Daemon(ctx, "versitygw", []string{"ROOT_ACCESS_KEY=access", "ROOT_SECRET_KEY=secret-key"},
-		"/usr/local/bin/versitygw", "--port", strings.TrimPrefix(bucketAt, "http://"), "posix", "/srv/s3")
-	do(t, err)
+		"/usr/local/bin/versitygw", "--port", strings.TrimPrefix(s3Endpoint, "http://"), "posix", "/srv/s3")
+	noError(t, err)
 	script(ctx, t, n, `for i in $(seq 300); do [[ -n $(ss -Hltn 'sport = :7070') ]] && exit 0; sleep 0.2; done; cat /var/log/lab/versitygw.log >&2; exit 1`)
 }
 
 func (c cluster) createRemote(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
-	c.client(ctx, t, "remote", "create", "s3", name, bucketAt, "backups", "us-east-1", "access", "secret-key", "--use-path-style")
+	c.client(ctx, t, "remote", "create", "s3", name, s3Endpoint, "backups", "us-east-1", "access", "secret-key", "--use-path-style")
 }
 
-// awaitBackups waits until so many backups of the volume are complete.
+// awaitBackups waits until the remote has want complete backups.
 func (c cluster) awaitBackups(ctx context.Context, t *testing.T, want int) {
 	t.Helper()
-	c.awaitMoving(ctx, t, "complete backups", func() (bool, string) {
+	c.awaitProgress(ctx, t, "complete backups", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "backup", "list", "store")
 		if strings.Contains(out, "Not restorable") {
 			t.Fatalf("a backup has failed:\n%s", out)
 		}
-		good := strings.Count(out, "Success")
-		return good == want, fmt.Sprintf("%d complete, %d under way", good, strings.Count(out, "Shipping"))
+		complete := strings.Count(out, "Success")
+		return complete == want, fmt.Sprintf("%d complete, %d in progress", complete, strings.Count(out, "Shipping"))
 	})
 }
 
-// dirtyPool makes a thin pool that hands out chunks with former data in them.
+// dirtyPool creates a thin pool whose unallocated chunks contain old data.
 const dirtyPool = `vgcreate -qq used /dev/disk/by-id/virtio-n1-data2; lvcreate -qq --type thin-pool --zero n -L 256M -n pool used
 { yes LEFT-BEHIND || true; } | dd of=/dev/mapper/used-pool_tdata bs=1M count=128 iflag=fullblock conv=fsync status=none`
 
-// backupUnderLoad: a volume is backed up while it is written to, and the node that sends it loses its
-// power in the middle. The backup is completed once the node is back. Restored on another node, it has
-// all that was synced before, a file system that is whole, and nothing of former volumes in its pool.
+// backupUnderLoad backs up a volume during writes and powers off the sending node midway. The backup must
+// complete when the node returns. A restore on another node must contain all data that was synced before the
+// backup, a consistent file system, and no old data from the thin pool.
 func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.startBucket(ctx, t)
@@ -73,15 +73,15 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	c.client(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "1024")
 	c.client(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
-	c.await(ctx, t, "a part in the bucket", func() (bool, string) {
+	c.await(ctx, t, "an uploaded part in the bucket", func() (bool, string) {
 		out := script(ctx, t, l.Node(1), "find /srv/s3 -type f -size +4M")
 		return out != "", out + c.client(ctx, t, "--no-color", "backup", "list", "store")
 	})
 	l.Node(3).PowerOff()
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.client(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "0")
-	do(t, l.Node(3).PowerOn(ctx))
-	do(t, l.Node(3).StartSatellite(ctx))
+	noError(t, l.Node(3).PowerOn(ctx))
+	noError(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitBackups(ctx, t, 1)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
@@ -105,25 +105,25 @@ e2fsck -fn `+c.device(ctx, t, l.Node(1), "copy")+" >&2")
 		t.Errorf("the restored volume has %s, want %s", got, want)
 	}
 	c.stopLoad(ctx, t, l.Node(2))
-	c.drill(ctx, t, "vol")
+	c.testRestore(ctx, t, "vol")
 	c.verify(ctx, t, l.Node(2), "vol")
 }
 
-// drill restores the newest backup of a resource with an ext4 on trial.
-func (c cluster) drill(ctx context.Context, t *testing.T, resource string) {
+// testRestore runs a restore test of the newest backup of a resource that contains an ext4 file system.
+func (c cluster) testRestore(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
 	c.client(ctx, t, "backup", "verify", "store", "--resource", resource, "--restore")
 	var out string
-	c.await(ctx, t, "the end of the drill", func() (bool, string) {
+	c.await(ctx, t, "the end of the restore test", func() (bool, string) {
 		out = c.client(ctx, t, "--no-color", "backup", "list", "store")
 		return strings.Contains(out, "restore-tested") || strings.Contains(out, "Verification failed"), out
 	})
 	if !strings.Contains(out, "ext4 checked") {
-		t.Errorf("the drill has not checked the file system:\n%s", out)
+		t.Errorf("the restore test did not check the file system:\n%s", out)
 	}
 }
 
-// fiftyBackups: fifty resources that are due in the same minute are all backed up.
+// fiftyBackups checks that 50 resources that are scheduled for the same minute are all backed up.
 func fiftyBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.startBucket(ctx, t)

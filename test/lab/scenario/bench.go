@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// spawnAgainstScript measures a three-replica spawn against a bare script that runs the
-// same commands on the three machines at the same time. Each run is repeated by the
-// script right after it was deleted, with the same names and numbers.
+// spawnAgainstScript compares the duration of a three-replica spawn with a plain script that runs the same
+// commands on all three VMs in parallel. After each spawn, the resource is deleted and the script recreates
+// it with the same names and numbers.
 func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const runs = 5
 	l.SatelliteArgs("--log-level", "DEBUG")
@@ -28,7 +28,7 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		for i, n := range l.Nodes() {
 			from[i] = len(commandLines(ctx, n))
 		}
-		took := clock(ctx, t, l.Node(1), post("/v1/resource-groups/"+replicas+"/spawn",
+		took := timeScript(ctx, t, l.Node(1), post("/v1/resource-groups/"+replicas+"/spawn",
 			fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[65536]}`, name)))
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
 		scripts := make(map[string]string, len(l.Nodes()))
@@ -40,19 +40,19 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}
 		c.client(ctx, t, "resource-definition", "delete", name)
 		c.awaitDisks(ctx, t, name, "", "", "")
-		began := time.Now()
-		do(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
+		start := time.Now()
+		noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
 			_, err := n.Shell(ctx, scripts[n.Name()])
 			return err
 		}))
-		alone := time.Since(began)
+		scriptTook := time.Since(start)
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
 		everywhere(ctx, t, l, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+name+"_00000")
 		if run == 0 {
 			continue // caches are cold
 		}
-		t.Logf("run %d: product %s, script %s, at most %d commands on a node", run, took.Round(time.Millisecond), alone.Round(time.Millisecond), count)
-		product, bare = append(product, took), append(bare, alone)
+		t.Logf("run %d: product %s, script %s, at most %d commands on a node", run, took.Round(time.Millisecond), scriptTook.Round(time.Millisecond), count)
+		product, bare = append(product, took), append(bare, scriptTook)
 	}
 	slices.Sort(product)
 	slices.Sort(bare)
@@ -60,8 +60,8 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Logf("three-replica spawn: product %s, script %s, ratio %.2f (target 1.10)", p.Round(time.Millisecond), b.Round(time.Millisecond), float64(p)/float64(b))
 }
 
-// post is a shell script that calls the API without a process of its own: what the
-// client costs is not what is measured.
+// post returns a shell script that sends an API request without starting a process, so that the client's
+// startup time is not measured.
 func post(path, body string) string {
 	request := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: lab\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n", path, len(body))
 	return fmt.Sprintf(`IFS='"' read -r _ _ _ token _ </var/lib/linstor.d/auth.json
@@ -74,17 +74,17 @@ cat <&3 >/run/answer
 
 func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// clock runs a script as the bare one is run, and says how long that took.
-func clock(ctx context.Context, t *testing.T, n *vm.Node, text string) time.Duration {
+// timeScript runs a script in the same way as the plain script and returns its duration.
+func timeScript(ctx context.Context, t *testing.T, n *vm.Node, text string) time.Duration {
 	t.Helper()
-	began := time.Now()
+	start := time.Now()
 	script(ctx, t, n, text)
-	return time.Since(began)
+	return time.Since(start)
 }
 
 var commandField = regexp.MustCompile(`msg=command command=("(?:[^"\\]|\\.)*"|\S+) took=\S+ exit=(-?\d+)`)
 
-// commandLines are the commands that a satellite has run, as a shell takes them.
+// commandLines returns the commands that a satellite has run, in shell syntax.
 func commandLines(ctx context.Context, n *vm.Node) []string {
 	var out []string
 	for line := range strings.Lines(n.DaemonLog(ctx, vm.BinarySatellite, 1<<20)) {
@@ -104,7 +104,7 @@ func commandLines(ctx context.Context, n *vm.Node) []string {
 	return out
 }
 
-// bareScript does what a satellite did, in the same order.
+// bareScript returns a script that repeats a satellite's commands in the same order.
 func bareScript(name, res string, commands []string) string {
 	file := "/var/lib/linstor.d/" + name + ".res"
 	return fmt.Sprintf("printf '%%s\\n' %s >%s\nsync %s\n{\n%s\n} >/run/bare.log 2>&1", shellQuote(res), file, file, strings.Join(commands, "\n"))

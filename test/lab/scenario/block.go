@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// tools: the machines have every tool and kernel feature that the other scenarios
-// build on, so that a gap shows here and not as a strange failure elsewhere.
+// tools checks that the VMs have every tool and kernel feature that the other scenarios need, so that a
+// missing one is reported here and not as an obscure failure elsewhere.
 func tools(ctx context.Context, t *testing.T, l *vm.Lab) {
 	everywhere(ctx, t, l, `
 modprobe -a nvmet nvmet-tcp nvme-tcp dm-writecache dm-cache dm-cache-smq dm-thin-pool dm-crypt bcache loop lru_cache libcrc32c
@@ -29,7 +29,7 @@ mkfs.xfs -q -K /dev/vg/vol 2>/dev/null || mkfs.ext4 -q /dev/vg/vol`)
 	for _, n := range l.Nodes() {
 		got := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", "|", "-o", "lv_name,pool_lv,lv_size", "vg/vol")
 		if got != "vol|pool|200.00" {
-			t.Errorf("%s: lvs says %q, want vol|pool|200.00", n.Name(), got)
+			t.Errorf("%s: lvs prints %q, want vol|pool|200.00", n.Name(), got)
 		}
 	}
 }
@@ -91,7 +91,7 @@ cmp -n $((8<<20)) /root/want /dev/vg/vol && echo same`)
 	}
 }
 
-// exportDisk offers the first data disk of a machine by NVMe/TCP.
+// exportDisk exports the first data disk of a VM over NVMe/TCP.
 func exportDisk(ctx context.Context, t *testing.T, target *vm.Node) {
 	t.Helper()
 	script(ctx, t, target, `

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// pairOfCopies is a volume with a disk on a node and on one of its peers, as the node sees it.
-type pairOfCopies struct {
+// replicaPair is a volume that is diskful on a node and on one of its peers, as seen from that node.
+type replicaPair struct {
 	resource         string
 	volume           int
 	peer             int
@@ -21,25 +21,25 @@ type pairOfCopies struct {
 	disk, peerDisk   string
 	connection, repl string
 	outOfSyncKiB     int
-	ownNode          int
+	localNodeID      int
 }
 
-func (p pairOfCopies) String() string {
+func (p replicaPair) String() string {
 	return fmt.Sprintf("%s/%d with %s (%s, %s, %s to %s, %d KiB out of sync)", p.resource, p.volume, p.peerName, p.connection, p.repl, p.disk, p.peerDisk, p.outOfSyncKiB)
 }
 
-// Compare ends a scenario: DRBD compares all copies of every replicated volume, block by
-// block. Copies that cannot meet, such as those of a machine without power, are left out.
+// Compare runs at the end of a scenario. It lets DRBD verify all replicas of every volume block by block.
+// Replicas that cannot connect, for example on a VM that is powered off, are skipped.
 func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Helper()
 	if !l.HasModule("drbd") {
 		return
 	}
-	do(t, l.Heal(ctx))
+	noError(t, l.Heal(ctx))
 	c := cluster{lab: l}
-	began, compared := time.Now(), 0
+	start, compared := time.Now(), 0
 	for _, n := range l.Nodes() {
-		var pairs []pairOfCopies
+		var pairs []replicaPair
 		c.await(ctx, t, "the end of every resync on "+n.Name(), func() (bool, string) {
 			pairs = pairsOf(ctx, t, n)
 			for _, p := range pairs {
@@ -53,21 +53,21 @@ func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 			switch {
 			case p.disk != upToDate || p.peerDisk != upToDate || p.repl != "Established":
 				t.Logf("%s: not compared: %s", n.Name(), p)
-			case p.ownNode < p.peer:
+			case p.localNodeID < p.peer:
 				c.compare(ctx, t, n, p)
 				compared++
 			}
 		}
 	}
 	if compared > 0 {
-		t.Logf("%d pairs of copies compared in %s", compared, time.Since(began).Round(time.Second))
+		t.Logf("compared %d pairs of replicas in %s", compared, time.Since(start).Round(time.Second))
 	}
 }
 
-// compare lets DRBD compare two copies. A paused resync may leave blocks marked as out of sync
-// that are the same on both nodes, so the count of marks proves nothing:
-// the kernel's log names each range that the comparison found to differ.
-func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p pairOfCopies) {
+// compare runs an online verification of two replicas. A paused resync can leave identical blocks marked as
+// out of sync, so the number of marks is not evidence of a difference. The kernel log is: it lists each range
+// that the verification found to differ.
+func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p replicaPair) {
 	t.Helper()
 	begin := fmt.Sprintf("lab: comparing %s/%d with node %d", p.resource, p.volume, p.peer)
 	script(ctx, t, n, fmt.Sprintf("echo '%s' >/dev/kmsg; drbdsetup verify %s %d %d", begin, p.resource, p.peer, p.volume))
@@ -82,12 +82,12 @@ func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p pairOf
 	})
 	found := script(ctx, t, n, fmt.Sprintf("dmesg | sed -n '\\|%s|,$p' | grep -a 'Out of sync: start=' | head -20 || true", begin))
 	if found != "" || p.outOfSyncKiB > marked {
-		t.Errorf("%s: the copies differ: %s; %d KiB were marked before\n%s", n.Name(), p, marked, found)
+		t.Errorf("%s: the replicas differ: %s; %d KiB were marked before\n%s", n.Name(), p, marked, found)
 	}
 }
 
-// pairsOf lists what a machine has of replicated volumes; nothing where it has no power.
-func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []pairOfCopies {
+// pairsOf lists the replica pairs of a VM. It returns nil if the VM is powered off.
+func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []replicaPair {
 	t.Helper()
 	out, err := n.Run(ctx, "drbdsetup", "status", "--json", "--statistics")
 	if errors.Is(err, vm.ErrPowerOff) {
@@ -118,7 +118,7 @@ func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []pairOfCopies {
 	if err := json.Unmarshal([]byte(strings.TrimSpace(out)), &resources); err != nil {
 		t.Fatalf("drbdsetup status on %s: %v: %s", n.Name(), err, out)
 	}
-	var pairs []pairOfCopies
+	var pairs []replicaPair
 	for _, r := range resources {
 		disks := map[int]string{}
 		for _, d := range r.Devices {
@@ -129,8 +129,8 @@ func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []pairOfCopies {
 				if disks[d.Volume] == diskless || d.Disk == diskless {
 					continue
 				}
-				pairs = append(pairs, pairOfCopies{resource: r.Name, volume: d.Volume, peer: peer.Peer, peerName: peer.Name, disk: disks[d.Volume], peerDisk: d.Disk,
-					connection: peer.State, repl: d.Repl, outOfSyncKiB: d.OutOfSync, ownNode: r.NodeID})
+				pairs = append(pairs, replicaPair{resource: r.Name, volume: d.Volume, peer: peer.Peer, peerName: peer.Name, disk: disks[d.Volume], peerDisk: d.Disk,
+					connection: peer.State, repl: d.Repl, outOfSyncKiB: d.OutOfSync, localNodeID: r.NodeID})
 			}
 		}
 	}

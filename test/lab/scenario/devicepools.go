@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// devicePools: the product makes its pools of unused disks and refuses used ones;
-// volumes in thin, thick and file pools keep their data while they grow and while
-// both daemons are restarted.
+// devicePools checks that storage pools are created on unused disks and that used disks are rejected. Volumes
+// in thin, thick and file pools must keep their data across a resize and a restart of both daemons.
 func devicePools(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := cluster{lab: l}
 	c.startDaemons(ctx, t)
@@ -29,7 +28,7 @@ func devicePools(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "storage-pool", "create", "filethin", n.Name(), "files", "/var/lib/images")
 	out, err := n.Run(ctx, vm.BinaryClient, "--no-color", "physical-storage", "create-device-pool", "lvm", n.Name(), one, "--pool-name", "again")
 	if err == nil {
-		t.Errorf("a disk in use was taken again:\n%s", out)
+		t.Errorf("a disk in use was accepted for a second pool:\n%s", out)
 	}
 	for _, p := range []string{"thin", "thick", "files"} {
 		c.client(ctx, t, "resource-group", "create", "in-"+p, "--place-count", "1", "--storage-pool", p, "--layer-list", "storage")
@@ -49,10 +48,10 @@ done`
 	for _, p := range []string{"thin", "thick", "files"} {
 		c.client(ctx, t, "volume-definition", "set-size", "on-"+p, "0", "128M")
 	}
-	do(t, n.KillDaemon(ctx, vm.BinarySatellite))
-	do(t, n.KillDaemon(ctx, vm.BinaryController))
-	do(t, n.StartSatellite(ctx))
-	do(t, l.StartController(ctx))
+	noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
+	noError(t, n.KillDaemon(ctx, vm.BinaryController))
+	noError(t, n.StartSatellite(ctx))
+	noError(t, l.StartController(ctx))
 	c.await(ctx, t, "the node online again", func() (bool, string) {
 		out := c.client(ctx, t, "-m", "--output-version", "v1", "node", "list")
 		return strings.Contains(out, `"ONLINE"`), out
@@ -64,6 +63,6 @@ done`
 		c.client(ctx, t, "resource-definition", "delete", "on-"+p)
 	}
 	if left := script(ctx, t, n, "lvs --noheadings -o lv_name; losetup -l -n; ls /var/lib/images"); strings.Contains(left, "_00000") {
-		t.Errorf("volumes are left:\n%s", left)
+		t.Errorf("volumes were not removed:\n%s", left)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// breakDisk puts a device in the place of a volume's storage that fails whatever is
-// asked of it; mendDisk takes it away again.
+// breakDisk replaces the backing device of a volume with a device that fails all I/O. repairDisk restores the
+// original device.
 const (
 	breakDisk = `
 dmsetup table vg-vol_00000 >/run/table
@@ -17,14 +17,14 @@ echo "0 $(blockdev --getsz /dev/vg/vol_00000) error" >/run/broken
 dmsetup suspend --noflush --nolockfs vg-vol_00000
 dmsetup load vg-vol_00000 /run/broken
 dmsetup resume vg-vol_00000`
-	mendDisk = `
+	repairDisk = `
 dmsetup suspend --noflush --nolockfs vg-vol_00000
 dmsetup load vg-vol_00000 /run/table
 dmsetup resume vg-vol_00000`
 )
 
-// diskFailure: a disk that fails under a volume in use costs no write and no read; it
-// stays out, also after a restart, until the user says that it is whole again.
+// diskFailure checks that no read or write fails when the disk of a volume in use fails. The disk must stay
+// detached, even after a restart, until the user clears SkipDisk.
 func diskFailure(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
@@ -33,17 +33,17 @@ func diskFailure(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, l.Node(3), breakDisk)
 	c.awaitWrites(ctx, t, l.Node(3))
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
-	c.await(ctx, t, "a note that the disk is not used", func() (bool, string) {
+	c.await(ctx, t, "the SkipDisk property", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "resource", "list-properties", "n3", "vol")
 		return strings.Contains(out, "SkipDisk"), out
 	})
 	t.Logf("explained:\n%s", c.client(ctx, t, "--no-color", "explain", "resource", "vol"))
-	do(t, l.Node(3).KillDaemon(ctx, vm.BinarySatellite))
-	do(t, l.Node(3).StartSatellite(ctx))
+	noError(t, l.Node(3).KillDaemon(ctx, vm.BinarySatellite))
+	noError(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
 	c.awaitWrites(ctx, t, l.Node(3))
-	script(ctx, t, l.Node(3), mendDisk)
+	script(ctx, t, l.Node(3), repairDisk)
 	c.client(ctx, t, "resource", "set-property", "n3", "vol", "DrbdOptions/SkipDisk")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.stopLoad(ctx, t, l.Node(3))

@@ -19,8 +19,8 @@ resource vol {
 }
 `
 
-// drbdReplicates: three replicas connect, take writes on one node and show them
-// on another after the first has lost its power.
+// drbdReplicates checks DRBD without Holdfast: three replicas connect, and data written on one node can be
+// read on another after the first is powered off.
 func drbdReplicates(ctx context.Context, t *testing.T, l *vm.Lab) {
 	everywhere(ctx, t, l, `
 vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1

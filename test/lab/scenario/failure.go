@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// powerOffWhileWriting: what was synced is there after the power failure, and
-// the call that was under way ends with the reason.
+// powerOffWhileWriting checks that synced data survives a power failure, and that an interrupted command
+// fails with ErrPowerOff.
 func powerOffWhileWriting(ctx context.Context, t *testing.T, l *vm.Lab) {
 	n := l.Node(2)
 	script(ctx, t, n, thinPool+`
@@ -27,12 +27,12 @@ sync`)
 	script(ctx, t, n, "until [[ -s /mnt/noise ]]; do sleep 0.1; done")
 	n.PowerOff()
 	if err := <-busy; !errors.Is(err, vm.ErrPowerOff) {
-		t.Errorf("the interrupted call says %v, want %v", err, vm.ErrPowerOff)
+		t.Errorf("the interrupted command returned %v, want %v", err, vm.ErrPowerOff)
 	}
 	if _, err := n.Run(ctx, "true"); !errors.Is(err, vm.ErrPowerOff) {
-		t.Errorf("a call without power says %v, want %v", err, vm.ErrPowerOff)
+		t.Errorf("a command on a VM that is off returned %v, want %v", err, vm.ErrPowerOff)
 	}
-	do(t, n.PowerOn(ctx))
+	noError(t, n.PowerOn(ctx))
 	got := script(ctx, t, n, "vgchange -qq -ay vg; udevadm settle; mount /dev/vg/vol /mnt; cat /mnt/synced")
 	if got != "precious" {
 		t.Errorf("after the power failure the file holds %q", got)
@@ -53,17 +53,17 @@ func partition(ctx context.Context, t *testing.T, l *vm.Lab) {
 			}
 		}
 	}
-	check("whole", 1, 2, true)
-	do(t, l.Isolate(ctx, 2))
+	check("initially", 1, 2, true)
+	noError(t, l.Isolate(ctx, 2))
 	check("2 isolated", 1, 2, false)
 	check("2 isolated", 2, 3, false)
 	check("2 isolated", 1, 3, true)
-	do(t, l.Heal(ctx))
+	noError(t, l.Heal(ctx))
 	check("healed", 1, 2, true)
-	do(t, l.Part(ctx, 1, 2))
-	check("1 and 2 parted", 1, 2, false)
-	check("1 and 2 parted", 1, 3, true)
-	check("1 and 2 parted", 3, 2, true)
-	do(t, l.Heal(ctx))
+	noError(t, l.Partition(ctx, 1, 2))
+	check("1 and 2 partitioned", 1, 2, false)
+	check("1 and 2 partitioned", 1, 3, true)
+	check("1 and 2 partitioned", 3, 2, true)
+	noError(t, l.Heal(ctx))
 	check("healed again", 2, 1, true)
 }

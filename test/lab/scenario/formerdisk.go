@@ -8,31 +8,31 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// formerDisk: the disk of a node that is away is to go, and then to stay after all; another
-// node loses its own meanwhile. The node that was away comes back with its old data and
-// sees only the one without a disk: it must not be used until it has the new data.
+// formerDisk toggles the replica of an offline node to diskless and back, and meanwhile makes another replica
+// diskless. The offline node returns with stale data and only reaches the diskless node. The stale replica
+// must not be usable until it has been resynchronized.
 func formerDisk(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c := threeCopies(ctx, t, l)
+	c := threeReplicas(ctx, t, l)
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	l.Node(3).PowerOff()
 	want := overwrite(ctx, t, l.Node(2), dev)
 	c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
 	c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
 	c.client(ctx, t, "resource", "toggle-disk", "n1", "vol", "--diskless")
-	do(t, l.Node(3).PowerOn(ctx))
-	do(t, l.Part(ctx, 2, 3))
-	do(t, l.Node(3).StartSatellite(ctx))
-	c.await(ctx, t, "the old disk, with a connection to the node without one", func() (bool, string) {
+	noError(t, l.Node(3).PowerOn(ctx))
+	noError(t, l.Partition(ctx, 2, 3))
+	noError(t, l.Node(3).StartSatellite(ctx))
+	c.await(ctx, t, "the stale disk to be attached and connected to the diskless node", func() (bool, string) {
 		r := c.kernel(ctx, t, l.Node(3))["vol"]
-		met := false
+		connected := false
 		for _, conn := range r.Connections {
-			met = met || conn.State == "Connected"
+			connected = connected || conn.State == "Connected"
 		}
-		return met && len(r.Devices) == 1 && r.Devices[0].Disk != diskless, fmt.Sprint(r)
+		return connected && len(r.Devices) == 1 && r.Devices[0].Disk != diskless, fmt.Sprint(r)
 	})
 	cannotWrite(ctx, t, l.Node(3), dev)
-	do(t, l.Heal(ctx))
+	noError(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
-	c.reads(ctx, t, want, 1, 3)
+	c.checkData(ctx, t, want, 1, 3)
 }

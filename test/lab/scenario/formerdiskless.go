@@ -9,23 +9,23 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// formerDiskless: a replica without a disk that has gone has no vote any more. With another
-// one as the third vote, a node with a disk may fail under load. Meanwhile nobody takes that
-// vote away: its deletion waits until the disk is back.
+// formerDiskless checks that a deleted diskless replica no longer counts toward quorum. With a new diskless
+// replica as the third vote, a diskful node can fail under load. Deleting that third vote must then be
+// deferred until the diskful node returns.
 func formerDiskless(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c := twoCopiesAndClient(ctx, t, l)
+	c := twoReplicasAndClient(ctx, t, l)
 	c.client(ctx, t, "resource-definition", "set-property", "vol", "DrbdOptions/auto-add-quorum-tiebreaker", "False")
 	c.client(ctx, t, "resource", "delete", "n1", "vol")
-	c.await(ctx, t, "the replica without a disk gone", func() (bool, string) {
-		r, there := c.kernel(ctx, t, l.Node(1))["vol"]
-		return !there, fmt.Sprint(r)
+	c.await(ctx, t, "the removal of the diskless replica", func() (bool, string) {
+		r, exists := c.kernel(ctx, t, l.Node(1))["vol"]
+		return !exists, fmt.Sprint(r)
 	})
 	c.client(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless", "--node-id", "9")
 	c.client(ctx, t, "resource-definition", "drbd-options", "--on-no-quorum", "io-error", "vol")
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
 	l.Node(3).PowerOff()
-	c.await(ctx, t, "n3 away", func() (bool, string) {
+	c.await(ctx, t, "n3 to be offline", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "node", "list")
 		return strings.Contains(out, "OFFLINE"), out
 	})
@@ -36,9 +36,9 @@ func formerDiskless(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.powerOnThird(ctx, t)
 	c.awaitOnline(ctx, t)
-	c.await(ctx, t, "the third vote gone", func() (bool, string) {
-		r, there := c.kernel(ctx, t, l.Node(1))["vol"]
-		return !there, fmt.Sprint(r)
+	c.await(ctx, t, "the removal of the third replica", func() (bool, string) {
+		r, exists := c.kernel(ctx, t, l.Node(1))["vol"]
+		return !exists, fmt.Sprint(r)
 	})
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.stopLoad(ctx, t, l.Node(2))

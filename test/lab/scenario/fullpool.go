@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// smallPools starts the product on thin pools that are created with the given options of lvcreate. The
-// kernel queues writes to a full pool for 15 seconds instead of 60 before it fails them.
+// smallPools starts Holdfast on thin pools that are created with the given lvcreate options. The kernel
+// queues writes to a full pool for 15 seconds instead of 60 before it fails them.
 func smallPools(ctx context.Context, t *testing.T, l *vm.Lab, options string) cluster {
 	t.Helper()
 	everywhere(ctx, t, l, `vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
@@ -27,8 +27,9 @@ echo 15 >/sys/module/dm_thin_pool/parameters/no_space_timeout`)
 	return c
 }
 
-// fullData: in one full pool, snapshots and resources can be deleted, and the other nodes take snapshots. Then
-// all pools fill up below an open device, and the doctor's advice alone brings the data back.
+// fullData checks that snapshots and resources can be deleted in a full pool, and that the other nodes still
+// take snapshots. It then fills all pools under an open device; following the doctor's advice must be enough
+// to recover the data.
 func fullData(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := smallPools(ctx, t, l, "-L 96M")
 	one, three := l.Node(1), l.Node(3)
@@ -57,12 +58,12 @@ dd if=/dev/zero of=/dev/vg/filler bs=1M oflag=direct status=none 2>/dev/null || 
 	c.awaitOutput(ctx, t, "of storage pool thin is full", "doctor", "vol")
 	c.awaitOutput(ctx, t, "Close the device on n1", "doctor", "vol")
 	c.followAdvice(ctx, t, "vol")
-	c.reads(ctx, t, want, 1, 2, 3)
+	c.checkData(ctx, t, want, 1, 2, 3)
 	overwrite(ctx, t, one, dev)
 }
 
-// fullMetadata: the metadata of one pool fills up below a volume in use, and the doctor's advice alone brings
-// its replica back.
+// fullMetadata fills the metadata of one pool under a volume in use. Following the doctor's advice must be
+// enough to recover the replica.
 func fullMetadata(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := smallPools(ctx, t, l, "-L 512M --poolmetadatasize 4M")
 	one, three := l.Node(1), l.Node(3)
@@ -79,20 +80,20 @@ echo $i; dmsetup status vg-pool-tpool; dmesg | tail -5`))
 	c.awaitOutput(ctx, t, "its metadata", "status")
 	c.awaitOutput(ctx, t, "resource set-property n3 vol", "doctor", "vol")
 	c.followAdvice(ctx, t, "vol")
-	c.reads(ctx, t, want, 1, 2, 3)
+	c.checkData(ctx, t, want, 1, 2, 3)
 	if a, b := backingSum(ctx, t, one, "vol"), backingSum(ctx, t, three, "vol"); a != b {
 		t.Errorf("the disks differ: %s and %s", a, b)
 	}
 	c.client(ctx, t, "resource-definition", "delete", "spare")
 }
 
-// holdOpen starts a user of a device that runs a command and then keeps the device open.
+// holdOpen starts a process that runs a command and then keeps the device open.
 func holdOpen(ctx context.Context, t *testing.T, n *vm.Node, dev, command string) {
 	t.Helper()
 	script(ctx, t, n, "setsid bash -c '"+command+"; exec sleep infinity' <>"+dev+" >/dev/null 2>&1 & echo $! >/run/holder")
 }
 
-// followAdvice does what the doctor says, and nothing else, until all replicas are UpToDate.
+// followAdvice carries out the doctor's advice, and nothing else, until all replicas are UpToDate.
 func (c cluster) followAdvice(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
 	t.Logf("%s\n%s", c.report(ctx, "status"), c.report(ctx, "doctor", resource))
@@ -114,7 +115,7 @@ var quotedLVMCommand = regexp.MustCompile(`'(lv[^']+)'`)
 
 func (c cluster) follow(ctx context.Context, t *testing.T, a advice) {
 	t.Helper()
-	t.Logf("following on %q: %s %s", a.Node, a.Text, a.Command)
+	t.Logf("following advice on %q: %s %s", a.Node, a.Text, a.Command)
 	if a.Node == "" {
 		c.client(ctx, t, strings.Fields(a.Command)[1:]...)
 		return
@@ -125,7 +126,7 @@ func (c cluster) follow(ctx context.Context, t *testing.T, a advice) {
 	}
 	offline := strings.HasPrefix(a.Text, "Stop the satellite")
 	if offline {
-		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
+		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 		must(ctx, t, n, "drbdadm", "down", "all")
 	}
 	for _, m := range quotedLVMCommand.FindAllStringSubmatch(a.Text, -1) {
@@ -133,7 +134,7 @@ func (c cluster) follow(ctx context.Context, t *testing.T, a advice) {
 	}
 	script(ctx, t, n, a.Command)
 	if offline {
-		do(t, n.StartSatellite(ctx))
+		noError(t, n.StartSatellite(ctx))
 		c.awaitOnline(ctx, t)
 	}
 }

@@ -11,42 +11,42 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// serviceIP is the address that moves with a target.
+// serviceIP is the floating IP address of a target.
 const serviceIP = "10.77.0.99"
 
-// failoverLimit is how long a client may stand still when the machine that serves it loses its power.
+// failoverLimit is how long a client's I/O may stall when the node that serves it loses power.
 const failoverLimit = 30 * time.Second
 
-// access is how a client reaches a target of one protocol. Its scripts run on the client.
-type access struct {
-	// protocol and id are the command's words for the target; resource is what it makes.
+// targetAccess describes how a client uses a target of one protocol. Its scripts run on the client.
+type targetAccess struct {
+	// protocol and id are the CLI arguments that name the target; resource is the resource that backs it.
 	protocol, id, resource string
 	port                   int
-	// options are further arguments of its creation.
+	// options are additional arguments of the create command.
 	options []string
-	// edit are arguments of a change that adds the address 10.77.1.99.
+	// edit holds the arguments of a modify command that adds the address 10.77.1.99.
 	edit []string
-	// servers is run on all machines first.
+	// servers is a script that runs on all VMs first.
 	servers string
-	// attach connects the client, and mounts the volume at /mnt; detach undoes that.
+	// attach connects the client and mounts the volume at /mnt; detach reverses that.
 	attach, detach string
-	// identity prints what the client knows the volume by.
+	// identity prints the identifiers by which the client recognizes the volume.
 	identity string
-	// size prints the size of the volume in MiB, as the client sees it when it looks again.
+	// size rescans the volume on the client and prints its size in MiB.
 	size string
 }
 
-// serveFrom makes a target with copies on n1 and n2, and has n2 serve it. n3 is the client, and
-// has no copy.
-func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a access) cluster {
+// serveFrom creates a target with diskful replicas on n1 and n2 and makes n2 serve it. The client, n3, has no
+// diskful replica.
+func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
 	everywhere(ctx, t, l, a.servers)
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
 	args := append([]string{"gateway", a.protocol, "create", "--resource-group", pair, "--resource-timeout", "180s"}, a.options...)
-	began := time.Now()
+	start := time.Now()
 	c.client(ctx, t, append(args, a.id, serviceIP+"/24", "64M")...)
-	t.Logf("made and served after %s", time.Since(began).Round(100*time.Millisecond))
+	t.Logf("target created and served after %s", time.Since(start).Round(100*time.Millisecond))
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
 	c.awaitDisks(ctx, t, a.resource, upToDate, upToDate, diskless)
 	if c.active(ctx, t, a.resource) != 2 {
@@ -56,15 +56,15 @@ func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a access) cluster {
 	return c
 }
 
-// awaitPort is a script that waits until a port takes connections.
+// awaitPort returns a script that waits until a port accepts connections.
 func awaitPort(ip string, port int) string {
 	return fmt.Sprintf("timeout 120 bash -c 'until timeout 3 bash -c \": >/dev/tcp/%s/%d\"; do sleep 0.3; done' 2>/dev/null\n", ip, port)
 }
 
-// verifySums reads back from the target what the load has written.
+// verifySums checks the files that the load has written against their checksums.
 const verifySums = "echo 3 >/proc/sys/vm/drop_caches; (cd /mnt && sha256sum --quiet -c sums)\n"
 
-// active is the number of the machine where a resource is in use; 0 for none.
+// active returns the number of the node on which a resource is Primary, or 0.
 func (c cluster) active(ctx context.Context, t *testing.T, resource string) int {
 	t.Helper()
 	for i := range c.lab.Nodes() {
@@ -75,24 +75,24 @@ func (c cluster) active(ctx context.Context, t *testing.T, resource string) int 
 	return 0
 }
 
-// evict has another machine serve a target, and waits until it does.
+// evict moves a target to another node and waits until that node serves it.
 func (c cluster) evict(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
 	from := c.active(ctx, t, resource)
 	if from == 0 {
-		t.Fatalf("nobody serves %s", resource)
+		t.Fatalf("no node serves %s", resource)
 	}
 	t.Log(must(ctx, t, c.lab.Node(from), vm.BinaryClient, "reactor", "evict"))
-	c.await(ctx, t, resource+" on another machine", func() (bool, string) {
+	c.await(ctx, t, resource+" on another node", func() (bool, string) {
 		now := c.active(ctx, t, resource)
 		return now != 0 && now != from, strconv.Itoa(now)
 	})
 }
 
-// standstill does something to a target whose client writes, and tells how long the client stood still.
-func (c cluster) standstill(ctx context.Context, t *testing.T, client *vm.Node, what string, do func()) time.Duration {
+// measureStall runs do while a client writes to the target, and returns how long the client's I/O stalled.
+func (c cluster) measureStall(ctx context.Context, t *testing.T, client *vm.Node, what string, do func()) time.Duration {
 	t.Helper()
-	script(ctx, t, client, "touch /run/load-anew")
+	script(ctx, t, client, "touch /run/load-reset")
 	c.awaitWrites(ctx, t, client)
 	do()
 	c.awaitWrites(ctx, t, client)
@@ -101,14 +101,14 @@ func (c cluster) standstill(ctx context.Context, t *testing.T, client *vm.Node, 
 		t.Fatal(err)
 	}
 	pause := time.Duration(ms) * time.Millisecond
-	t.Logf("%s: the client stood still for %s", what, pause)
+	t.Logf("%s: the client's I/O stalled for %s", what, pause)
 	return pause
 }
 
-// survives: a client writes to a target while that moves as planned and while the machine that
-// serves it loses its power. It gets no error, reads what it has written, and sees the same volume,
-// which then grows. Nothing is left when the target is deleted.
-func survives(ctx context.Context, t *testing.T, l *vm.Lab, a access) {
+// testFailover lets a client write during planned moves of the target and a power failure of the serving
+// node. The client must see no I/O error, the same volume identity and all of its data, and must see the
+// volume grow. Deleting the target must leave nothing behind.
+func testFailover(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) {
 	c := serveFrom(ctx, t, l, a)
 	client := l.Node(3)
 	script(ctx, t, client, a.attach)
@@ -116,25 +116,25 @@ func survives(ctx context.Context, t *testing.T, l *vm.Lab, a access) {
 	script(ctx, t, client, load)
 	c.awaitWrites(ctx, t, client)
 	for range 2 {
-		c.standstill(ctx, t, client, "planned move", func() { c.evict(ctx, t, a.resource) })
+		c.measureStall(ctx, t, client, "planned move", func() { c.evict(ctx, t, a.resource) })
 	}
-	pause := c.standstill(ctx, t, client, "power off", l.Node(2).PowerOff)
+	pause := c.measureStall(ctx, t, client, "power off", l.Node(2).PowerOff)
 	if pause > failoverLimit {
-		t.Errorf("the client stood still for %s, more than %s", pause, failoverLimit)
+		t.Errorf("the client's I/O stalled for %s, more than %s", pause, failoverLimit)
 	}
 	if now := c.active(ctx, t, a.resource); now != 1 {
-		t.Errorf("machine %d serves the target", now)
+		t.Errorf("node %d serves the target", now)
 	}
 	if after := script(ctx, t, client, a.identity); after != before {
-		t.Errorf("the client knew the volume as\n%s\nand after the moves as\n%s", before, after)
+		t.Errorf("the identity of the volume changed from\n%s\nto\n%s", before, after)
 	}
-	do(t, l.Node(2).PowerOn(ctx))
-	do(t, l.Node(2).StartSatellite(ctx))
+	noError(t, l.Node(2).PowerOn(ctx))
+	noError(t, l.Node(2).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, a.resource, upToDate, upToDate, diskless)
 
-	c.await(ctx, t, "a volume that may grow", func() (bool, string) {
-		// Not before all copies are up to date again.
+	c.await(ctx, t, "the resize to be accepted", func() (bool, string) {
+		// A resize is rejected until all replicas are UpToDate again.
 		out, err := l.Node(1).Run(ctx, vm.BinaryClient, "gateway", a.protocol, "add-volume", a.id, "1", "96M")
 		return err == nil, fmt.Sprint(out, err)
 	})
@@ -144,18 +144,18 @@ func survives(ctx context.Context, t *testing.T, l *vm.Lab, a access) {
 		return err == nil && mib > 80, out
 	})
 	c.awaitWrites(ctx, t, client)
-	c.standstill(ctx, t, client, "target edited", func() {
+	c.measureStall(ctx, t, client, "target edited", func() {
 		c.client(ctx, t, append([]string{"gateway", a.protocol, "modify", a.id}, a.edit...)...)
 		script(ctx, t, client, awaitPort("10.77.1.99", a.port))
 	})
 	t.Log(script(ctx, t, client, endLoad+verifySums+a.detach))
 	c.client(ctx, t, "gateway", a.protocol, "delete", "--force", "--disconnect", a.id)
 	c.awaitVolumes(ctx, t, nil)
-	c.nothingServed(ctx, t)
+	c.checkNoLeftovers(ctx, t)
 }
 
-// nothingServed looks whether a deleted target has left something on the machines.
-func (c cluster) nothingServed(ctx context.Context, t *testing.T) {
+// checkNoLeftovers checks that a deleted target has left nothing on the nodes.
+func (c cluster) checkNoLeftovers(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for i, left := range c.onEach(ctx, t, fmt.Sprintf(`
 ip -o address | grep -F %s/ || true

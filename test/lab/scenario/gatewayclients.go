@@ -7,18 +7,20 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// iscsiDisk waits for the disk of the only session, and puts its path into dev.
+// iscsiDisk waits for the disk of the only iSCSI session and sets the shell variable dev to its path.
 const iscsiDisk = `
 for i in $(seq 100); do dev=$(ls -d /dev/disk/by-path/ip-*-lun-1 2>/dev/null) && break; sleep 0.2; done
 dev=$(readlink -f $dev)
 `
 
-// gatewayISCSI: an initiator with a password uses a disk over iSCSI.
-func gatewayISCSI(ctx context.Context, t *testing.T, l *vm.Lab) { survives(ctx, t, l, iscsiAccess()) }
+// gatewayISCSI tests failover of an iSCSI target with CHAP authentication.
+func gatewayISCSI(ctx context.Context, t *testing.T, l *vm.Lab) {
+	testFailover(ctx, t, l, iscsiAccess())
+}
 
-func iscsiAccess() access {
+func iscsiAccess() targetAccess {
 	const iqn, initiator = "iqn.2026-01.com.example:disk", "iqn.2026-01.com.example:client"
-	return access{protocol: "iscsi", id: iqn, resource: "disk", port: 3260,
+	return targetAccess{protocol: "iscsi", id: iqn, resource: "disk", port: 3260,
 		options: []string{"--username", "client", "--password", "secret12chars", "--allowed-initiators", initiator},
 		edit:    []string{"--allowed-initiators", initiator + ",iqn.2026-01.com.example:second", "--service-ips", serviceIP + "/24,10.77.1.99/24"},
 		attach: `
@@ -37,17 +39,17 @@ mkfs.ext4 -q $dev && mount $dev /mnt`,
 	}
 }
 
-// nvmeDisk puts the path of the only namespace into dev.
+// nvmeDisk sets the shell variable dev to the path of the only NVMe namespace.
 const nvmeDisk = `
 for i in $(seq 100); do dev=$(ls /dev/nvme*n1 2>/dev/null) && break; sleep 0.2; done
 `
 
-// gatewayNVMe: a host uses a disk over NVMe/TCP.
-func gatewayNVMe(ctx context.Context, t *testing.T, l *vm.Lab) { survives(ctx, t, l, nvmeAccess()) }
+// gatewayNVMe tests failover of an NVMe/TCP target.
+func gatewayNVMe(ctx context.Context, t *testing.T, l *vm.Lab) { testFailover(ctx, t, l, nvmeAccess()) }
 
-func nvmeAccess() access {
+func nvmeAccess() targetAccess {
 	const nqn = "example:nvme:disk"
-	return access{protocol: "nvme", id: nqn, resource: "disk", port: 4420,
+	return targetAccess{protocol: "nvme", id: nqn, resource: "disk", port: 4420,
 		edit: []string{"--service-ips", serviceIP + "/24,10.77.1.99/24"},
 		attach: "modprobe nvme-tcp; nvme connect -t tcp -a " + serviceIP + " -s 4420 -n " + nqn + " --reconnect-delay=2" + nvmeDisk +
 			"mkfs.ext4 -q $dev && mount $dev /mnt",
@@ -57,17 +59,17 @@ func nvmeAccess() access {
 	}
 }
 
-// gatewayNFS: a client mounts an export by NFS 4 from the kernel's server.
-func gatewayNFS(ctx context.Context, t *testing.T, l *vm.Lab) { survives(ctx, t, l, nfsAccess()) }
+// gatewayNFS tests failover of an NFSv4 export of the kernel's NFS server.
+func gatewayNFS(ctx context.Context, t *testing.T, l *vm.Lab) { testFailover(ctx, t, l, nfsAccess()) }
 
-func nfsAccess() access {
-	return access{protocol: "nfs", id: "share", resource: "share", port: 2049,
+func nfsAccess() targetAccess {
+	return targetAccess{protocol: "nfs", id: "share", resource: "share", port: 2049,
 		options: []string{"--export-path", "/data"},
 		edit:    []string{"--allowed-ips", "10.77.0.0/16", "--service-ips", serviceIP + "/24,10.77.1.99/24"},
-		// Without systemd the server's script wants an export of its own before it starts anything.
+		// Without systemd, the init script of the NFS server only starts if /etc/exports has an entry.
 		servers: "mkdir -p /srv/none; echo '/srv/none localhost(ro,no_subtree_check)' >/etc/exports; rpcbind",
 		attach:  "mount -t nfs4 " + serviceIP + ":/srv/gateway-exports/share/data /mnt",
-		// The file system's number follows from the export's.
+		// The file system ID is derived from the fsid of the export.
 		identity: "stat -f -c %i /mnt",
 		size:     "df -BM --output=size /mnt | tail -1 | tr -dc 0-9",
 		detach:   "umount /mnt",

@@ -12,17 +12,17 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// bringUpWithSystemd runs the product by the units of its packages.
+// bringUpWithSystemd runs Holdfast under systemd, with the unit files from its packages.
 func bringUpWithSystemd(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	for _, unit := range []string{"holdfast-controller", "holdfast-satellite", "linstor-controller", "linstor-satellite"} {
 		text, err := os.ReadFile("../../packaging/systemd/" + unit + ".service")
-		do(t, err)
-		do(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
+		noError(t, err)
+		noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
 			return n.Put(ctx, "/lib/systemd/system/"+unit+".service", 0o644, bytes.NewReader(text))
 		}))
 	}
-	do(t, l.BootSystemd(ctx))
+	noError(t, l.BootSystemd(ctx))
 	t.Cleanup(func() {
 		for _, n := range l.Nodes() {
 			if t.Failed() {
@@ -43,9 +43,10 @@ systemctl enable --now linstor-satellite
 	return c
 }
 
-// availableController follows section 3.1 of LINSTOR's User's Guide: the controller's database is on a
-// replicated volume. The controller comes back by itself after its machine, and then all machines, lost power.
-func availableController(ctx context.Context, t *testing.T, l *vm.Lab) {
+// controllerOnDRBD follows section 3.1 of the LINSTOR User's Guide, which puts the controller's database on a
+// replicated volume. The controller must restart automatically after a power failure of its node, and after a
+// power failure of all nodes.
+func controllerOnDRBD(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpWithSystemd(ctx, t, l)
 	everywhere(ctx, t, l, `printf '[Mount]\nWhat=/dev/drbd/by-res/linstor_db/0\nWhere=/var/lib/linstor\n' >/run/unit`)
 	script(ctx, t, l.Node(1), `
@@ -68,15 +69,15 @@ holdfast controller set-property Aux/written before-the-failure`)
 printf '[[promoter]]\nid = "linstor_db"\n[promoter.resources.linstor_db]\nstart = ["var-lib-linstor.mount", "linstor-controller.service"]\n' >/etc/drbd-reactor.d/linstor_db.toml
 sync`)
 	l.Node(1).PowerOff()
-	c.awaitController(ctx, t, "its machine lost power", 2, 3)
+	c.awaitController(ctx, t, "its node lost power", 2, 3)
 	l.PowerOffAll()
-	do(t, l.PowerOnAll(ctx))
-	c.awaitController(ctx, t, "all machines were booted", 1, 2, 3)
+	noError(t, l.PowerOnAll(ctx))
+	c.awaitController(ctx, t, "all nodes were rebooted", 1, 2, 3)
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "linstor_db", upToDate, upToDate, upToDate)
 	t.Log(c.client(ctx, t, "reactor", "--nodes", "n1,n2,n3", "status"))
 	if archive := os.Getenv(upstreamVariable); archive != "" {
-		do(t, l.Unpack(ctx, archive))
+		noError(t, l.Unpack(ctx, archive))
 		everywhere(ctx, t, l, startReactor)
 		c.awaitReactor(ctx, t, "linstor_db")
 		c.awaitController(ctx, t, "drbd-reactor took over", 1, 2, 3)
@@ -85,15 +86,15 @@ sync`)
 	c.awaitController(ctx, t, "it was evicted", 1, 2, 3)
 }
 
-// awaitController waits until a controller on one of some machines has the cluster's database.
+// awaitController waits until a controller on one of the given nodes serves the cluster's database.
 func (c cluster) awaitController(ctx context.Context, t *testing.T, after string, nodes ...int) {
 	t.Helper()
-	began := time.Now()
+	start := time.Now()
 	c.await(ctx, t, "the controller after "+after, func() (bool, string) {
 		return slices.ContainsFunc(nodes, func(n int) bool {
 			out, _ := c.lab.Node(n).Shell(ctx, ": >/dev/tcp/127.0.0.1/3370; holdfast --controllers localhost controller list-properties")
 			return strings.Contains(out, "before-the-failure")
-		}), "no answer"
+		}), "no response"
 	})
-	t.Logf("the controller answers %s after %s", time.Since(began).Round(time.Second), after)
+	t.Logf("the controller responded %s after %s", time.Since(start).Round(time.Second), after)
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// dropReplication drops DRBD's packets on a machine. Clients and the lab's agent (port 7700) still reach it.
+// dropReplication drops DRBD's packets on a node. Clients and the lab agent (port 7700) remain reachable.
 const dropReplication = `
 iptables -w -A INPUT -p tcp -m multiport --ports 7000:7099 -j DROP
 iptables -w -A OUTPUT -p tcp -m multiport --ports 7000:7099 -j DROP`
 
-// awaitStopped waits until a machine has no service address and no volume of a target mounted.
+// awaitStopped waits until a node has no service address and no mounted target volume.
 const awaitStopped = `
 for i in $(seq 90); do
 	{ ip -o address; cat /proc/mounts; } | grep -E '10.77.0.9[789]/|/srv/' >/run/left || break
@@ -75,7 +75,7 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	servedBy := func(node int) {
 		for _, name := range names {
-			c.await(ctx, t, fmt.Sprintf("%s on machine %d", name, node), func() (bool, string) {
+			c.await(ctx, t, fmt.Sprintf("%s on node %d", name, node), func() (bool, string) {
 				now := c.active(ctx, t, name)
 				return now == node, fmt.Sprint(now)
 			})
@@ -92,7 +92,7 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, l.Node(1), "touch"+evicted)
 	script(ctx, t, client, "touch"+evicted)
 	script(ctx, t, l.Node(1), watchStatus)
-	c.mountTargets(ctx, t, names, []access{iscsiAccess(), nvmeAccess(), nfsAccess()})
+	c.mountTargets(ctx, t, names, []targetAccess{iscsiAccess(), nvmeAccess(), nfsAccess()})
 	// A new target is unserved until its services have started; nothing else may be critical.
 	if got := script(ctx, t, l.Node(1),
 		"rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'runs on' || true"); got != "" {
@@ -124,11 +124,11 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 }
 
 // mountTargets creates targets with replicas on n1 and n2, and mounts them at /mnt/NAME on n3.
-func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string, targets []access) {
+func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string, targets []targetAccess) {
 	t.Helper()
 	address := func(i int) string { return fmt.Sprintf("10.77.0.%d", 99-i) }
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
-	// Emulated machines with three targets may miss DRBD's default of half a second.
+	// Emulated VMs with three targets can exceed DRBD's default ping timeout of half a second.
 	c.client(ctx, t, "resource-group", "drbd-options", "--ping-timeout", "40", pair)
 	create := ""
 	for i, a := range targets {
@@ -138,12 +138,12 @@ func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string,
 	}
 	script(ctx, t, c.lab.Node(1), create+`for pid in "${pids[@]}"; do wait $pid; done`)
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "true")
-	// The initiator must outwait a takeover by emulated machines.
+	// The initiator's timeout must be longer than a failover between emulated VMs.
 	script(ctx, t, c.lab.Node(3), "echo 'node.session.timeo.replacement_timeout = 600' >>/etc/iscsi/iscsid.conf")
 	for i, a := range targets {
 		c.awaitDisks(ctx, t, names[i], upToDate, upToDate, diskless)
 		dir := "/mnt/" + names[i]
-		own := strings.NewReplacer(serviceIP, address(i), "/mnt", dir, ":"+a.resource, ":"+names[i])
-		script(ctx, t, c.lab.Node(3), awaitPort(address(i), a.port)+"mkdir "+dir+"\n"+own.Replace(a.attach))
+		substitute := strings.NewReplacer(serviceIP, address(i), "/mnt", dir, ":"+a.resource, ":"+names[i])
+		script(ctx, t, c.lab.Node(3), awaitPort(address(i), a.port)+"mkdir "+dir+"\n"+substitute.Replace(a.attach))
 	}
 }

@@ -10,25 +10,26 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// upstreamVariable names a tar file with linstor-gateway and drbd-reactor, and their units, as they are installed.
-// drbd-reactor from 1.4 on needs newer drbd-utils than the machines have; put these in too.
+// upstreamVariable is the environment variable with the path of a tar file that contains linstor-gateway,
+// drbd-reactor and their units at their installed paths. drbd-reactor 1.4 and later needs newer drbd-utils
+// than the VMs have, so include those as well.
 const upstreamVariable = "HOLDFAST_LAB_UPSTREAM"
 
 const startReactor = "systemctl daemon-reload; systemctl start drbd-reactor drbd-reactor-reload.path"
 
-// metricNames prints the time series that a machine serves on drbd-reactor's port, without values.
+// metricNames prints the time series that a node serves on drbd-reactor's port, without their values.
 const metricNames = `
 for i in $(seq 150); do (: >/dev/tcp/127.0.0.1/9942) 2>/dev/null && break; sleep 0.2; done
 exec 3<>/dev/tcp/127.0.0.1/9942; env printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3; grep -a ^drbd <&3 | grep -v ^drbd_version | cut -d' ' -f1 | sort`
 
-// besideLinstorGateway: LINSTOR Gateway makes a target that drbd-reactor serves. Holdfast takes the place
-// of both, and they take it back, while a client writes.
-func besideLinstorGateway(ctx context.Context, t *testing.T, l *vm.Lab) {
+// linstorGatewayInterop creates a target with LINSTOR Gateway and serves it with drbd-reactor. While a client
+// writes, Holdfast takes over from both, and the target is then reverted to them.
+func linstorGatewayInterop(ctx context.Context, t *testing.T, l *vm.Lab) {
 	archive := os.Getenv(upstreamVariable)
 	if archive == "" {
-		t.Skip("not run: needs linstor-gateway and drbd-reactor; give a tar file with them in " + upstreamVariable)
+		t.Skip("not run: needs linstor-gateway and drbd-reactor; set the path of a tar file that contains them in " + upstreamVariable)
 	}
-	do(t, l.Unpack(ctx, archive))
+	noError(t, l.Unpack(ctx, archive))
 	script(ctx, t, l.Node(1), `mkdir -p /etc/linstor; printf '[access]\nmode = "open"\n' >/etc/linstor/linstor.toml`)
 	c, a, first, initiator := bringUpWithSystemd(ctx, t, l), nvmeAccess(), l.Node(1), l.Node(3)
 	everywhere(ctx, t, l, `modprobe nvmet-tcp; printf '[[prometheus]]\nenums = true\n' >/run/metrics.toml; `+
@@ -38,28 +39,28 @@ func besideLinstorGateway(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "storage-pool", "delete", "n3", pool)
 	everywhere(ctx, t, l, startReactor)
 	_, err := first.Daemon(ctx, "linstor-gateway", nil, "/usr/sbin/linstor-gateway", "server")
-	do(t, err)
+	noError(t, err)
 	t.Log(script(ctx, t, first, "for i in $(seq 100); do (: >/dev/tcp/127.0.0.1/8337) 2>/dev/null && break; sleep 0.3; done\n"+
 		"linstor-gateway nvme create -r "+pair+" --resource-timeout 120s "+a.id+" "+serviceIP+"/24 64M"))
 	script(ctx, t, first, "cp /run/metrics.toml /etc/drbd-reactor.d")
-	theirs := script(ctx, t, first, metricNames)
+	reactorMetrics := script(ctx, t, first, metricNames)
 	script(ctx, t, initiator, awaitPort(serviceIP, a.port)+a.attach+load)
 	before := script(ctx, t, initiator, a.identity)
-	// Holdfast's API answers LINSTOR Gateway's own client.
+	// The LINSTOR Gateway client works against Holdfast's API.
 	t.Log(script(ctx, t, first, "linstor-gateway -c http://localhost:3370 nvme list | grep "+a.id))
-	c.standstill(ctx, t, initiator, "drbd-reactor stopped", func() { everywhere(ctx, t, l, "systemctl stop drbd-reactor-reload.path drbd-reactor") })
-	if ours := script(ctx, t, first, metricNames); ours != theirs {
-		t.Errorf("drbd-reactor serves the metrics\n%s\nand the satellite\n%s", theirs, ours)
+	c.measureStall(ctx, t, initiator, "drbd-reactor stopped", func() { everywhere(ctx, t, l, "systemctl stop drbd-reactor-reload.path drbd-reactor") })
+	if satelliteMetrics := script(ctx, t, first, metricNames); satelliteMetrics != reactorMetrics {
+		t.Errorf("drbd-reactor serves the metrics\n%s\nand the satellite\n%s", reactorMetrics, satelliteMetrics)
 	}
 	script(ctx, t, first, "rm /etc/drbd-reactor.d/metrics.toml")
-	c.standstill(ctx, t, initiator, "target taken over", func() { c.client(ctx, t, "gateway", "nvme", "upgrade", a.id) })
-	c.standstill(ctx, t, initiator, "target handed back", func() {
+	c.measureStall(ctx, t, initiator, "target taken over", func() { c.client(ctx, t, "gateway", "nvme", "upgrade", a.id) })
+	c.measureStall(ctx, t, initiator, "target reverted", func() {
 		c.client(ctx, t, "gateway", "nvme", "revert", a.id)
 		everywhere(ctx, t, l, startReactor)
 		c.awaitReactor(ctx, t, a.resource)
 	})
 	if after := script(ctx, t, initiator, a.identity); after != before {
-		t.Errorf("the client knew the volume as\n%s\nand now as\n%s", before, after)
+		t.Errorf("the identity of the volume changed from\n%s\nto\n%s", before, after)
 	}
 	t.Log(script(ctx, t, initiator, endLoad+verifySums+a.detach))
 	t.Log(script(ctx, t, first, "linstor-gateway nvme list | grep Started; linstor-gateway nvme delete -f --resource-timeout 120s "+a.id))

@@ -17,14 +17,14 @@ const (
 	group = "three"
 )
 
-// cluster is the product running on the machines: the controller on node 1, a
-// satellite and an LVM_THIN storage pool on each.
+// cluster is Holdfast running in the lab: the controller on node 1, and a satellite and an LVM_THIN storage
+// pool on every node.
 type cluster struct {
 	lab *vm.Lab
 }
 
-// bringUp starts the product on fresh machines and sets up nodes, storage pools
-// and a resource group of three replicas.
+// bringUp starts Holdfast on fresh VMs and creates the nodes, the storage pools and a resource group with
+// three replicas.
 func bringUp(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := cluster{lab: l}
@@ -34,7 +34,7 @@ func bringUp(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	return c
 }
 
-// register sets up nodes, storage pools and the resource group.
+// register creates the nodes, the storage pools and the resource group.
 func (c cluster) register(ctx context.Context, t *testing.T) {
 	t.Helper()
 	l := c.lab
@@ -51,11 +51,11 @@ func (c cluster) register(ctx context.Context, t *testing.T) {
 
 func (c cluster) startDaemons(ctx context.Context, t *testing.T) {
 	t.Helper()
-	do(t, c.lab.StartSatellites(ctx))
-	do(t, c.lab.StartController(ctx))
+	noError(t, c.lab.StartSatellites(ctx))
+	noError(t, c.lab.StartController(ctx))
 }
 
-// client runs the command line client on node 1; it has to succeed.
+// client runs the CLI on node 1 and fails the test if the command fails.
 func (c cluster) client(ctx context.Context, t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient}, args...)...)
@@ -70,7 +70,7 @@ func (c cluster) spawn(ctx context.Context, t *testing.T, name, size string) {
 	c.client(ctx, t, "resource-group", "spawn-resources", group, name, size)
 }
 
-// awaitOnline waits until the controller sees every satellite.
+// awaitOnline waits until all satellites are online.
 func (c cluster) awaitOnline(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.await(ctx, t, "all nodes online", func() (bool, string) {
@@ -88,7 +88,7 @@ type nodeState struct {
 	ConnectionStatus string `json:"connection_status"`
 }
 
-// decodeList reads the client's JSON: the API's list, or a list of such lists.
+// decodeList decodes the CLI's JSON output, which is either a list or a list that contains one list.
 func decodeList(out string, into any) error {
 	var nested []json.RawMessage
 	if json.Unmarshal([]byte(out), &nested) == nil && len(nested) == 1 && strings.HasPrefix(strings.TrimSpace(string(nested[0])), "[") {
@@ -97,8 +97,8 @@ func decodeList(out string, into any) error {
 	return json.Unmarshal([]byte(out), into)
 }
 
-// volumes gives the thin volumes of a machine as "name size", sorted, as LVM has
-// them: the product's own word would prove nothing.
+// volumes returns the thin volumes of a node as sorted "name size" strings. It asks LVM, so that the result
+// does not depend on what Holdfast reports.
 func (c cluster) volumes(ctx context.Context, t *testing.T, n *vm.Node) []string {
 	t.Helper()
 	out := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", " ", "-o", "lv_name,lv_size", "-S", "pool_lv=pool", "vg")
@@ -112,8 +112,8 @@ func (c cluster) volumes(ctx context.Context, t *testing.T, n *vm.Node) []string
 	return volumes
 }
 
-// awaitVolumes waits until every machine has exactly these volumes, given as
-// resource name and size in MiB.
+// awaitVolumes waits until every node has exactly the given volumes. The map holds sizes in MiB by resource
+// name.
 func (c cluster) awaitVolumes(ctx context.Context, t *testing.T, want map[string]int) {
 	t.Helper()
 	lines := []string{}
@@ -129,8 +129,8 @@ func (c cluster) awaitVolumes(ctx context.Context, t *testing.T, want map[string
 	}
 }
 
-// witness is what the product and its machines say of themselves, for a failure.
-func (c cluster) witness(ctx context.Context) string {
+// diagnostics returns the cluster's status, logs and processes, for use in a failure message.
+func (c cluster) diagnostics(ctx context.Context) string {
 	var b strings.Builder
 	for _, args := range [][]string{{"node", "list"}, {"volume", "list"}, {"--no-color", "doctor"}} {
 		out, err := c.lab.Node(1).Run(ctx, append([]string{vm.BinaryClient}, args...)...)
@@ -145,24 +145,25 @@ func (c cluster) witness(ctx context.Context) string {
 	return b.String()
 }
 
-// patience is how long a step may take on emulated machines.
-const patience = 3 * time.Minute
+// stepTimeout is how long a step may take on emulated VMs.
+const stepTimeout = 3 * time.Minute
 
-// await asks again until a state is reached; the last answer is shown if it never is.
+// await polls reached until it returns true. On timeout, it fails the test with the last state that reached
+// described.
 func (c cluster) await(ctx context.Context, t *testing.T, what string, reached func() (bool, string)) {
 	t.Helper()
-	c.awaitWithin(ctx, t, what, time.NewTimer(patience), reached)
+	c.awaitWithin(ctx, t, what, time.NewTimer(stepTimeout), reached)
 }
 
-// awaitMoving waits as long as something moves, and patience from the last change on:
-// for work of which there is so much that the machine decides how long it takes.
-func (c cluster) awaitMoving(ctx context.Context, t *testing.T, what string, reached func() (bool, string)) {
+// awaitProgress is like await, but restarts the timeout whenever the described state changes. Use it for work
+// whose total duration depends on the speed of the host.
+func (c cluster) awaitProgress(ctx context.Context, t *testing.T, what string, reached func() (bool, string)) {
 	t.Helper()
-	still, before := time.NewTimer(patience), ""
-	c.awaitWithin(ctx, t, what, still, func() (bool, string) {
+	timer, before := time.NewTimer(stepTimeout), ""
+	c.awaitWithin(ctx, t, what, timer, func() (bool, string) {
 		ok, now := reached()
 		if now != before {
-			still.Reset(patience)
+			timer.Reset(stepTimeout)
 			before = now
 		}
 		return ok, now
@@ -179,14 +180,14 @@ func (c cluster) awaitWithin(ctx context.Context, t *testing.T, what string, end
 		if ok {
 			return
 		}
-		why := fmt.Sprintf("not within %s", patience)
+		reason := fmt.Sprintf("timed out after %s", stepTimeout)
 		select {
 		case <-tick.C:
 			continue
 		case <-ctx.Done():
-			why = ctx.Err().Error()
+			reason = ctx.Err().Error()
 		case <-end.C:
 		}
-		t.Fatalf("waiting for %s: %s; last seen: %s\n%s", what, why, last, c.witness(context.WithoutCancel(ctx)))
+		t.Fatalf("waiting for %s: %s; last seen: %s\n%s", what, reason, last, c.diagnostics(context.WithoutCancel(ctx)))
 	}
 }

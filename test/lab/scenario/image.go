@@ -33,7 +33,7 @@ mke2fs -q -t ext4 -O ^has_journal -d root image.ext4 "$(($(du -sm root | cut -f1
 func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := cluster{lab: l}
 	startFromImage(ctx, t, l)
-	do(t, l.StartController(ctx))
+	noError(t, l.StartController(ctx))
 	for _, n := range l.Nodes() {
 		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
 	}
@@ -118,7 +118,7 @@ func checksum(ctx context.Context, t *testing.T, n *vm.Node, device, commands st
 func startFromImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	t.Helper()
 	archive, err := filepath.Abs(satelliteArchive)
-	do(t, err)
+	noError(t, err)
 	if _, err := os.Stat(archive); err != nil {
 		t.Skip("not run: needs 'make images':", err)
 	}
@@ -128,7 +128,7 @@ func startFromImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	pod := `mkdir -p /pod; mount -o loop /image.ext4 /pod; mount -t proc proc /pod/proc; mount -t sysfs sysfs /pod/sys
 ` + preparePod(t) + `exec env -i $(jq -r '.config.Env[]' /pod/config.json) /usr/sbin/chroot /pod $(jq -r '.config.Entrypoint[]' /pod/config.json)`
-	do(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
+	noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
 		f, err := os.Open(filepath.Join(dir, "image.ext4"))
 		if err != nil {
 			return err
@@ -145,8 +145,8 @@ func startFromImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 func readManifest(t *testing.T, name string, into any) {
 	t.Helper()
 	data, err := os.ReadFile(manifests + name)
-	do(t, err)
-	do(t, yaml.Unmarshal(data, into))
+	noError(t, err)
+	noError(t, yaml.Unmarshal(data, into))
 }
 
 // preparePod returns the commands that give /pod the volumes of the satellite's pod, and run its init container.

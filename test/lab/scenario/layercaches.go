@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// caches: volumes behind real dm-writecache and dm-cache keep what was written
-// through a restart of the satellite and a power cut, write it back when they are
-// taken down, and leave nothing when they are deleted.
+// caches tests volumes on dm-writecache and dm-cache. They must keep their data across a satellite restart
+// and a power failure, flush their caches when deactivated, and leave nothing behind when deleted.
 func caches(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpLayers(ctx, t, l)
 	for key, value := range map[string]string{
@@ -42,23 +41,22 @@ func caches(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	c.restartSatellite(ctx, t, n)
 	for name := range stacks {
-		same(t, name+": with the satellite restarted", script(ctx, t, n, "sha256sum </run/"+name+"/data"), sums[name])
+		checkSum(t, name+": after a satellite restart", script(ctx, t, n, "sha256sum </run/"+name+"/data"), sums[name])
 	}
 	c.reboot(ctx, t)
 	for name := range stacks {
-		same(t, name+": after the power cut", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, name)), sums[name])
+		checkSum(t, name+": after the power cut", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, name)), sums[name])
 	}
-	c.writtenBack(ctx, t, n, sums)
+	c.checkFlushed(ctx, t, n, sums)
 	for name := range stacks {
 		c.client(ctx, t, "resource-definition", "delete", name)
 	}
 	c.awaitVolumes(ctx, t, nil)
-	c.nothingLeft(ctx, t, "wc_00000", "ca_00000", "rep_00000")
+	c.checkNoDevices(ctx, t, "wc_00000", "ca_00000", "rep_00000")
 }
 
-// writtenBack deactivates the cached volumes and looks at the slow devices alone:
-// what was only in the caches has to be there.
-func (c cluster) writtenBack(ctx context.Context, t *testing.T, n *vm.Node, sums map[string]string) {
+// checkFlushed deactivates the cached volumes and checks that the backing devices contain all data.
+func (c cluster) checkFlushed(ctx context.Context, t *testing.T, n *vm.Node, sums map[string]string) {
 	t.Helper()
 	for _, name := range []string{"wc", "ca"} {
 		c.client(ctx, t, "resource", "deactivate", n.Name(), name)
@@ -67,11 +65,11 @@ func (c cluster) writtenBack(ctx context.Context, t *testing.T, n *vm.Node, sums
 			return !strings.Contains(out, "cache_"+name+"_00000"), out
 		})
 		got := script(ctx, t, n, "lvchange -qq -K -ay vg/"+name+"_00000; udevadm settle; dmsetup ls >/dev/null")
-		same(t, name+": on the slow device alone", sumOf(ctx, t, n, "/dev/vg/"+name+"_00000", "-o", "ro,noload"), sums[name])
+		checkSum(t, name+": on the backing device", sumOf(ctx, t, n, "/dev/vg/"+name+"_00000", "-o", "ro,noload"), sums[name])
 		if got != "" {
 			t.Logf("%s: %s", name, got)
 		}
 		c.client(ctx, t, "resource", "activate", n.Name(), name)
-		same(t, name+": active again", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, name)), sums[name])
+		checkSum(t, name+": after reactivation", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, name)), sums[name])
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// recordCryptsetup notes the arguments of every cryptsetup and what it reads, so that
-// the volume's key can be looked for where it must not be.
+// recordCryptsetup wraps cryptsetup to record its arguments and standard input, so that the scenario learns
+// the volume key.
 const recordCryptsetup = `
 mkdir -p /root/rec
 tool=$(command -v cryptsetup)
@@ -25,8 +25,8 @@ exec $tool.real "\$@"
 END
 chmod 755 $tool`
 
-// findKey looks for the key that cryptsetup was given where it must not be. The
-// controller's database is among it.
+// findKey searches arguments, logs and state directories, including the controller's database, for the volume
+// key and the master passphrase.
 const findKey = `
 # A file that was written right before the power cut may be empty.
 cp $(find /root/rec -name 'in.*' -size +15c | sort | head -n 1) /root/key
@@ -41,9 +41,9 @@ done
 cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' ' ' | grep -F -f /root/key && echo "the key is in a command line"
 true`
 
-// luksLayer: an encrypted replicated volume keeps its data through restarts and a
-// power cut, stays locked until the master passphrase is entered while all else works,
-// grows, and its key is seen by nobody.
+// luksLayer tests an encrypted replicated volume. It must keep its data across restarts, a power failure and
+// a resize, and stay locked until the master passphrase is entered, without affecting other volumes. Its key
+// must not leak.
 func luksLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const passphrase = "correct horse battery"
 	c := bringUpReplicated(ctx, t, l)
@@ -58,24 +58,24 @@ func luksLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	dev := c.device(ctx, t, n, "vol")
 	sum := fill(ctx, t, n, dev, "/mnt", 16)
 	c.restartSatellite(ctx, t, n)
-	same(t, "with the satellite restarted", script(ctx, t, n, "sha256sum </mnt/data"), sum)
+	checkSum(t, "after a satellite restart", script(ctx, t, n, "sha256sum </mnt/data"), sum)
 	c.checkCiphertext(ctx, t, n)
 	c.reboot(ctx, t)
 	c.checkLocked(ctx, t)
 	c.spawn(ctx, t, "other", "20M")
 	c.client(ctx, t, "resource-definition", "delete", "other")
 	if out, err := l.Node(1).Run(ctx, vm.BinaryClient, "encryption", "enter-passphrase", "--passphrase", "wrong"); err == nil {
-		t.Errorf("a wrong passphrase was taken:\n%s", out)
+		t.Errorf("a wrong passphrase was accepted:\n%s", out)
 	}
 	c.client(ctx, t, "encryption", "enter-passphrase", "--passphrase", passphrase)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
-	same(t, "after the reboot", sumOf(ctx, t, n, dev), sum)
-	// What the power cut has left behind is resynced once both are connected.
+	checkSum(t, "after the reboot", sumOf(ctx, t, n, dev), sum)
+	// After the power failure, the replicas resync once both are connected.
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	c.awaitListed(ctx, t, "vol", 2)
 	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
 	c.awaitSize(ctx, t, n, dev, 96)
-	same(t, "after growing", sumOf(ctx, t, n, dev), sum)
+	checkSum(t, "after the resize", sumOf(ctx, t, n, dev), sum)
 	for _, m := range l.Nodes()[:2] {
 		if found := script(ctx, t, m, findKey); found != "" {
 			t.Errorf("%s: %s", m.Name(), found)
@@ -83,22 +83,22 @@ func luksLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	c.client(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
-	c.nothingLeft(ctx, t, "vol_00000")
+	c.checkNoDevices(ctx, t, "vol_00000")
 }
 
-// checkCiphertext looks below LUKS: there is no file system to be seen.
+// checkCiphertext checks that the backing device shows a LUKS container and no file system.
 func (c cluster) checkCiphertext(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
 	got := script(ctx, t, n, "blkid -p -o value -s TYPE /dev/vg/vol_00000; dmsetup table --target crypt | wc -l")
 	if got != "crypto_LUKS\n1" {
-		t.Errorf("below the encrypted volume is %q, want crypto_LUKS and one open container", got)
+		t.Errorf("the backing device is %q, want crypto_LUKS and one open container", got)
 	}
 }
 
-// checkLocked waits until the locked volume says so.
+// checkLocked waits until the volume is reported as locked and checks that no container is open.
 func (c cluster) checkLocked(ctx context.Context, t *testing.T) {
 	t.Helper()
-	c.await(ctx, t, "a locked volume that says what to do", func() (bool, string) {
+	c.await(ctx, t, "the volume to be reported as locked", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "explain", "resource", "vol")
 		return strings.Contains(strings.Join(strings.Fields(out), " "), "enter-passphrase"), out
 	})

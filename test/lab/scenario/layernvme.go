@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// nvmeLayer: a volume of one node is used on another over NVMe/TCP, grows there,
-// comes back after the target has lost its power, and goes initiator first; then with a
-// write cache on the initiator's node.
+// nvmeLayer uses a volume from another node over NVMe/TCP. It checks a resize, recovery after a power failure
+// of the target, and that the initiator is deleted before the target. It then tests a write cache on the
+// initiator.
 func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpLayers(ctx, t, l)
 	target, initiator := l.Node(1), l.Node(2)
@@ -26,7 +26,7 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	sum := fill(ctx, t, initiator, dev, "/mnt", 16)
 	c.restartSatellite(ctx, t, target)
 	c.restartSatellite(ctx, t, initiator)
-	same(t, "with the satellites restarted", script(ctx, t, initiator, "echo 3 >/proc/sys/vm/drop_caches; sha256sum </mnt/data"), sum)
+	checkSum(t, "after restarting the satellites", script(ctx, t, initiator, "echo 3 >/proc/sys/vm/drop_caches; sha256sum </mnt/data"), sum)
 	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
 	c.await(ctx, t, "the larger device on the initiator", func() (bool, string) {
 		out, _ := initiator.Shell(ctx, "blockdev --getsize64 "+dev)
@@ -34,16 +34,16 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	})
 	script(ctx, t, initiator, "resize2fs "+dev+" 2>/dev/null; umount /mnt")
 	target.PowerOff()
-	do(t, target.PowerOn(ctx))
-	do(t, target.StartSatellite(ctx))
-	do(t, l.StartController(ctx))
+	noError(t, target.PowerOn(ctx))
+	noError(t, target.StartSatellite(ctx))
+	noError(t, l.StartController(ctx))
 	c.awaitOnline(ctx, t)
 	c.await(ctx, t, "a live connection", func() (bool, string) {
 		out, _ := initiator.Shell(ctx, "cat /sys/class/nvme/nvme*/state")
 		return strings.TrimSpace(out) == "live", out
 	})
 	dev = c.awaitDevice(ctx, t, initiator, "vol")
-	same(t, "after the target's power cut", sumOf(ctx, t, initiator, dev), sum)
+	checkSum(t, "after the target's power cut", sumOf(ctx, t, initiator, dev), sum)
 	c.disconnectByHand(ctx, t, initiator, sum)
 	c.client(ctx, t, "resource", "delete", initiator.Name(), "vol")
 	if left := script(ctx, t, initiator, "ls /sys/class/nvme 2>/dev/null || true"); left != "" {
@@ -51,17 +51,16 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	c.client(ctx, t, "resource", "create", initiator.Name(), "vol", "--nvme-initiator")
 	dev = c.awaitDevice(ctx, t, initiator, "vol")
-	same(t, "connected anew", sumOf(ctx, t, initiator, dev), sum)
+	checkSum(t, "after reconnecting", sumOf(ctx, t, initiator, dev), sum)
 	c.deleteInUse(ctx, t, target, initiator, dev)
 	c.awaitVolumes(ctx, t, nil)
-	c.nothingLeft(ctx, t, "vol_00000", "LS-NVMe_vol", "nvme")
+	c.checkNoDevices(ctx, t, "vol_00000", "LS-NVMe_vol", "nvme")
 	c.remoteWriteCache(ctx, t)
 }
 
-// remoteWriteCache: a write cache on an initiator's node is in front of the volume of
-// another node. It keeps what it has through a power cut, and brings it to the target
-// when the initiator goes, also one that was deleted without power; the third node reads
-// it there.
+// remoteWriteCache tests a write cache on an NVMe initiator. The cache must keep its data across a power
+// failure, and must be flushed to the target when the initiator is deleted, even if the deletion was
+// requested while the node was off. Another initiator then reads the data.
 func (c cluster) remoteWriteCache(ctx context.Context, t *testing.T) {
 	t.Helper()
 	target, initiator, third := c.lab.Node(1), c.lab.Node(2), c.lab.Node(3)
@@ -76,86 +75,86 @@ func (c cluster) remoteWriteCache(ctx context.Context, t *testing.T) {
 		t.Errorf("the initiator's device is %s", dev)
 	}
 	if out := script(ctx, t, target, "dmsetup ls; lvs --noheadings -o lv_name"); strings.Contains(out, "far.cache") || strings.Contains(out, "writecache_far") {
-		t.Errorf("the target has something of the cache:\n%s", out)
+		t.Errorf("the target has a cache device:\n%s", out)
 	}
 	sum := fill(ctx, t, initiator, dev, "/mnt", 8)
 	script(ctx, t, initiator, "umount /mnt; sync")
 	t.Logf("the cache after writing: %s", script(ctx, t, initiator, "dmsetup status linstor_writecache_far_00000"))
 	c.powerCut(ctx, t, initiator, nil)
-	same(t, "behind the write cache after its power cut", sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
+	checkSum(t, "behind the write cache after its power cut", sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
 	c.client(ctx, t, "resource", "delete", initiator.Name(), "far")
-	c.goneFrom(ctx, t, initiator, "far")
+	c.awaitRemoved(ctx, t, initiator, "far")
 	c.client(ctx, t, "resource", "create", third.Name(), "far", "--nvme-initiator")
 	dev = c.awaitDevice(ctx, t, third, "far")
-	same(t, "on another initiator", sumOf(ctx, t, third, dev), sum)
+	checkSum(t, "on another initiator", sumOf(ctx, t, third, dev), sum)
 	sum = script(ctx, t, third, "mount "+dev+` /mnt
 dd if=/dev/urandom of=/mnt/data bs=1M count=8 conv=fsync,notrunc status=none
 sha256sum </mnt/data; umount /mnt; sync`)
 	t.Logf("the cache after writing: %s", script(ctx, t, third, "dmsetup status linstor_writecache_far_00000"))
 	c.powerCut(ctx, t, third, func() {
-		// Until it is known to be offline its device counts as it was seen last.
-		c.await(ctx, t, "far ordered to go from "+third.Name(), func() (bool, string) {
-			said, err := target.Run(ctx, vm.BinaryClient, "--no-color", "resource", "delete", third.Name(), "far")
+		// Until the node is reported offline, its device keeps its last known state.
+		c.await(ctx, t, "the deletion of 'far' to start on "+third.Name(), func() (bool, string) {
+			output, err := target.Run(ctx, vm.BinaryClient, "--no-color", "resource", "delete", third.Name(), "far")
 			out := c.client(ctx, t, "--no-color", "resource", "list", "--nodes", third.Name())
-			return strings.Contains(out, "DELETING"), fmt.Sprintf("%v %s\n%s", err, said, out)
+			return strings.Contains(out, "DELETING"), fmt.Sprintf("%v %s\n%s", err, output, out)
 		})
 	})
-	c.goneFrom(ctx, t, third, "far")
+	c.awaitRemoved(ctx, t, third, "far")
 	c.client(ctx, t, "resource", "create", initiator.Name(), "far", "--nvme-initiator")
-	same(t, "after a deletion without power", sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
+	checkSum(t, "after a deletion while the node was off", sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
 	c.client(ctx, t, "resource-definition", "delete", "far")
 	c.awaitVolumes(ctx, t, nil)
-	c.nothingLeft(ctx, t, "far_00000", "far.cache_00000", "LS-NVMe_far", "nvme")
+	c.checkNoDevices(ctx, t, "far_00000", "far.cache_00000", "LS-NVMe_far", "nvme")
 }
 
-// powerCut cuts the power of a node, and starts it again after what is done meanwhile.
+// powerCut powers a node off, calls meanwhile if it is not nil, and starts the node again.
 func (c cluster) powerCut(ctx context.Context, t *testing.T, n *vm.Node, meanwhile func()) {
 	t.Helper()
 	n.PowerOff()
 	if meanwhile != nil {
 		meanwhile()
 	}
-	do(t, n.PowerOn(ctx))
-	do(t, n.StartSatellite(ctx))
+	noError(t, n.PowerOn(ctx))
+	noError(t, n.StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 }
 
-// goneFrom waits until a node has no replica of a resource, and looks for what is left.
-func (c cluster) goneFrom(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
+// awaitRemoved waits until a node has no replica of a resource and checks for leftover devices.
+func (c cluster) awaitRemoved(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
-	c.await(ctx, t, resource+" gone from "+n.Name(), func() (bool, string) {
+	c.await(ctx, t, resource+" to be removed from "+n.Name(), func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "resource", "list", "--nodes", n.Name(), "--resources", resource)
 		return !strings.Contains(out, resource), out
 	})
 	left := script(ctx, t, n, "dmsetup ls; lvs --noheadings -o lv_name; ls /sys/class/nvme 2>/dev/null || true")
 	for _, name := range []string{resource + ".cache", "cache_" + resource, "nvme"} {
 		if strings.Contains(left, name) {
-			t.Errorf("%s still has something of %s:\n%s", n.Name(), resource, left)
+			t.Errorf("%s has leftover devices of %s:\n%s", n.Name(), resource, left)
 		}
 	}
 }
 
-// disconnectByHand: somebody disconnects the volume; the satellite connects it again.
+// disconnectByHand disconnects the volume with nvme-cli and checks that the satellite reconnects it.
 func (c cluster) disconnectByHand(ctx context.Context, t *testing.T, n *vm.Node, sum string) {
 	t.Helper()
 	script(ctx, t, n, "nvme disconnect-all")
 	c.restartSatellite(ctx, t, n)
-	same(t, "after it was disconnected by hand", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, "vol")), sum)
+	checkSum(t, "after it was disconnected by hand", sumOf(ctx, t, n, c.awaitDevice(ctx, t, n, "vol")), sum)
 }
 
-// deleteInUse deletes the definition while the initiator has the volume mounted: the
-// target stays as long as that is so.
+// deleteInUse deletes the resource definition while the initiator has the volume mounted. The target must
+// remain until it is unmounted.
 func (c cluster) deleteInUse(ctx context.Context, t *testing.T, target, initiator *vm.Node, dev string) {
 	t.Helper()
 	script(ctx, t, initiator, "mount "+dev+" /mnt")
 	out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-definition", "delete", "vol")
-	t.Logf("deleting a mounted volume says %v\n%s", err, out)
+	t.Logf("deleting a mounted volume returned %v\n%s", err, out)
 	script(ctx, t, initiator, "echo still >/mnt/here && sync && umount /mnt")
 	if len(c.volumes(ctx, t, target)) == 0 {
-		t.Error("the target's volume went while the initiator had it mounted")
+		t.Error("the target's volume was removed while the initiator had it mounted")
 	}
 	c.client(ctx, t, "resource-definition", "delete", "vol")
-	c.await(ctx, t, "the volume gone", func() (bool, string) {
+	c.await(ctx, t, "the removal of the volume", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "resource", "list")
 		return !strings.Contains(out, "vol"), out
 	})

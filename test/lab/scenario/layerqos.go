@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// fileSystemAndLimits: new volumes come with the file system, label and owner that
-// were asked for; limits reach the control groups, hold back writes, and go again.
+// fileSystemAndLimits checks that new volumes get the requested file system, label and owner, and that I/O
+// limits are applied to the cgroups, throttle writes and can be removed.
 func fileSystemAndLimits(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	n := l.Node(2)
@@ -44,7 +44,7 @@ umount /mnt`, dev))
 	c.awaitVolumes(ctx, t, nil)
 }
 
-// checkLimits sets limits on a resource, sees them work and takes them away.
+// checkLimits sets I/O limits on a resource, checks their effect and removes them.
 func (c cluster) checkLimits(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
 	dev := c.awaitDevice(ctx, t, n, resource)

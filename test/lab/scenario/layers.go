@@ -13,7 +13,7 @@ import (
 // fastPool is the storage pool of cache devices, on the second data disk.
 const fastPool = "fast"
 
-// bringUpLayers starts the product with a second pool of another disk on each node.
+// bringUpLayers starts Holdfast with a second storage pool on each node's second data disk.
 func bringUpLayers(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUp(ctx, t, l)
@@ -24,21 +24,21 @@ func bringUpLayers(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	return c
 }
 
-// define makes a resource definition with layers and one volume.
+// define creates a resource definition with the given layers and one volume.
 func (c cluster) define(ctx context.Context, t *testing.T, name, size, layers string) {
 	t.Helper()
 	c.client(ctx, t, "resource-definition", "create", name, "--layer-list", layers)
 	c.client(ctx, t, "volume-definition", "create", name, size)
 }
 
-// place puts a resource on a node.
+// place creates a diskful replica on a node.
 func (c cluster) place(ctx context.Context, t *testing.T, name string, n *vm.Node) {
 	t.Helper()
 	c.client(ctx, t, "resource", "create", n.Name(), name, "--storage-pool", pool)
 }
 
-// devicePath is the path of a resource's first volume on a node, as users are told;
-// empty while there is none.
+// devicePath returns the device path that the CLI lists for a resource's first volume on a node, or "" if
+// there is none.
 func (c cluster) devicePath(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
 	t.Helper()
 	var all []struct {
@@ -60,8 +60,7 @@ func (c cluster) devicePath(ctx context.Context, t *testing.T, n *vm.Node, resou
 	return ""
 }
 
-// awaitDevice waits until a node has the device of a resource that users are told of,
-// and gives its path.
+// awaitDevice waits until the listed device of a resource exists on a node, and returns its path.
 func (c cluster) awaitDevice(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
 	t.Helper()
 	path := ""
@@ -70,13 +69,12 @@ func (c cluster) awaitDevice(ctx context.Context, t *testing.T, n *vm.Node, reso
 			return false, "no path"
 		}
 		_, err := n.Run(ctx, "test", "-b", path)
-		return err == nil, path + " is not there"
+		return err == nil, path + " does not exist"
 	})
 	return path
 }
 
-// fill makes a file system on a device, mounts it and writes a file; it gives the
-// checksum of the file.
+// fill creates and mounts a file system on a device, writes a file and returns the file's checksum.
 func fill(ctx context.Context, t *testing.T, n *vm.Node, device, dir string, mib int) string {
 	t.Helper()
 	return script(ctx, t, n, fmt.Sprintf(`
@@ -86,8 +84,8 @@ dd if=/dev/urandom of=%[2]s/data bs=1M count=%[3]d conv=fsync status=none
 sha256sum <%[2]s/data`, device, dir, mib))
 }
 
-// sumOf mounts a device, reads the file that fill has written past the page cache,
-// and unmounts it again.
+// sumOf returns the checksum of the file that fill wrote. It mounts the device temporarily and bypasses the
+// page cache.
 func sumOf(ctx context.Context, t *testing.T, n *vm.Node, device string, options ...string) string {
 	t.Helper()
 	return script(ctx, t, n, fmt.Sprintf(`
@@ -98,11 +96,11 @@ sha256sum </run/look/data
 umount /run/look`, strings.Join(options, " "), device))
 }
 
-// reboot cuts the power of all machines and starts them and the daemons again.
+// reboot powers all VMs off and on and restarts the daemons.
 func (c cluster) reboot(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.lab.PowerOffAll()
-	do(t, c.lab.PowerOnAll(ctx))
+	noError(t, c.lab.PowerOnAll(ctx))
 	c.startDaemons(ctx, t)
 	c.awaitOnline(ctx, t)
 }
@@ -110,34 +108,34 @@ func (c cluster) reboot(ctx context.Context, t *testing.T) {
 // restartSatellite kills a satellite and starts it again.
 func (c cluster) restartSatellite(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
-	do(t, n.KillDaemon(ctx, vm.BinarySatellite))
-	do(t, n.StartSatellite(ctx))
+	noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
+	noError(t, n.StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 }
 
-// same compares checksums.
-func same(t *testing.T, when, got, want string) {
+// checkSum fails the test if two checksums differ.
+func checkSum(t *testing.T, when, got, want string) {
 	t.Helper()
 	if got != want {
-		t.Errorf("%s the file has the checksum %s, written was %s", when, got, want)
+		t.Errorf("%s: the file has checksum %s, want %s", when, got, want)
 	}
 }
 
-// nothingLeft checks that no machine has a device of a resource any more.
-func (c cluster) nothingLeft(ctx context.Context, t *testing.T, names ...string) {
+// checkNoDevices checks that no node has a device with one of the given names.
+func (c cluster) checkNoDevices(ctx context.Context, t *testing.T, names ...string) {
 	t.Helper()
 	for _, n := range c.lab.Nodes() {
 		left := script(ctx, t, n, "lvs --noheadings -o lv_name; dmsetup ls; ls /sys/block; ls /sys/kernel/config/nvmet/subsystems 2>/dev/null || true")
 		for _, name := range names {
 			if strings.Contains(left, name) {
-				t.Errorf("%s still has something of %s:\n%s", n.Name(), name, left)
+				t.Errorf("%s has leftover devices of %s:\n%s", n.Name(), name, left)
 			}
 		}
 	}
 }
 
-// awaitSize waits until a device has a size, a little more included: layers round up. A call
-// that changes the size answers after a while, also where slow machines need longer.
+// awaitSize waits until a device has the given size, or slightly more because layers round up. On slow VMs, a
+// resize request can return before the resize has finished.
 func (c cluster) awaitSize(ctx context.Context, t *testing.T, n *vm.Node, device string, mib int64) {
 	t.Helper()
 	c.await(ctx, t, fmt.Sprintf("%d MiB of %s on %s", mib, device, n.Name()), func() (bool, string) {

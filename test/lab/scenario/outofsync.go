@@ -84,7 +84,7 @@ func (c cluster) verifyWith(ctx context.Context, t *testing.T, n *vm.Node, resou
 	})
 }
 
-// markedKiB sums up what the kernels of all nodes have marked out of sync for a resource.
+// markedKiB returns the total amount that DRBD has marked out of sync for a resource, over all nodes.
 func markedKiB(ctx context.Context, t *testing.T, l *vm.Lab, resource string) (kib int) {
 	t.Helper()
 	for _, n := range l.Nodes() {

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// replacementsWhileOffline isolates a writing Primary, which can leave its counters wrapped, and gives
-// several resources a replacement replica while that node is away.
+// replacementsWhileOffline isolates a writing Primary, which can make its DRBD counters wrap around, and adds
+// a replacement replica to several resources while that node is offline.
 func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	names, sums := []string{"vol", "second", "third"}, map[string]string{}
@@ -20,7 +20,7 @@ func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate, "")
 		sums[name] = overwrite(ctx, t, l.Node(1), c.device(ctx, t, l.Node(1), name))
 	}
-	// The writer repeats what is there, so the sum stays the same wherever it is cut off.
+	// The writer rewrites the existing data, so the checksum is the same no matter when it is interrupted.
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	script(ctx, t, l.Node(2), "dd if="+dev+" of=/run/head bs=64k count=16 status=none; touch /run/write\n"+
 		"setsid bash -c 'while [ -e /run/write ] && dd if=/run/head of="+dev+" bs=4k oflag=direct; do :; done' >/dev/null 2>&1 &")
@@ -28,7 +28,7 @@ func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 		r := c.kernel(ctx, t, l.Node(2))["vol"]
 		return r.Role == "Primary", fmt.Sprint(r)
 	})
-	do(t, l.Isolate(ctx, 2))
+	noError(t, l.Isolate(ctx, 2))
 	c.awaitOutput(ctx, t, "OFFLINE", "node", "list")
 
 	for _, name := range names {
@@ -51,7 +51,7 @@ func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 		"rm /run/write; drbdsetup events2 --now --statistics vol | grep -o 'ap-in-flight:[0-9]*'"))
 	must(ctx, t, l.Node(2), "drbdsetup", "secondary", "vol", "--force=yes")
 
-	do(t, l.Heal(ctx))
+	noError(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)
 	for _, name := range names {
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate, upToDate)

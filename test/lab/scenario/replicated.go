@@ -12,14 +12,13 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// replicas is the resource group of replicated volumes with three copies, pair the
-// one with two.
+// The resource groups for DRBD volumes: replicas has three replicas and pair has two.
 const (
 	replicas = "replicas"
 	pair     = "pair"
 )
 
-// bringUpReplicated starts the product with groups whose volumes DRBD replicates.
+// bringUpReplicated starts Holdfast and creates the resource groups for DRBD volumes.
 func bringUpReplicated(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUp(ctx, t, l)
@@ -30,23 +29,23 @@ func bringUpReplicated(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	return c
 }
 
-// addNeighbours adds resources that go through a scenario's faults beside its own resource, so that
-// conflicts between resources show. Compare checks them at the end.
-func (c cluster) addNeighbours(ctx context.Context, t *testing.T) {
+// addNeighbors adds resources that experience the scenario's faults along with the resource under test, to
+// reveal interference between resources. Compare verifies them at the end.
+func (c cluster) addNeighbors(ctx context.Context, t *testing.T) {
 	t.Helper()
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbour1", "8M")
-	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbour2", "8M")
+	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbor1", "8M")
+	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "neighbor2", "8M")
 }
 
-// threeCopies makes a volume with a replica on each machine, and its neighbours.
-func threeCopies(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
+// threeReplicas creates the resource "vol" with a diskful replica on each node, and its neighbors.
+func threeReplicas(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := threeReplicasAlone(ctx, t, l)
-	c.addNeighbours(ctx, t)
+	c.addNeighbors(ctx, t)
 	return c
 }
 
-// threeReplicasAlone is threeCopies without neighbours.
+// threeReplicasAlone is threeReplicas without neighbors.
 func threeReplicasAlone(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
@@ -55,8 +54,8 @@ func threeReplicasAlone(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	return c
 }
 
-// reads compares the sums of what machines read of the volume with that of what was written.
-func (c cluster) reads(ctx context.Context, t *testing.T, want string, nodes ...int) {
+// checkData checks that the given nodes read the checksum want from the resource "vol".
+func (c cluster) checkData(ctx context.Context, t *testing.T, want string, nodes ...int) {
 	t.Helper()
 	for _, n := range nodes {
 		if got := sum(ctx, t, c.lab.Node(n), c.device(ctx, t, c.lab.Node(n), "vol")); got != want {
@@ -65,16 +64,17 @@ func (c cluster) reads(ctx context.Context, t *testing.T, want string, nodes ...
 	}
 }
 
-// cannotWrite tries to use a machine that has old data.
+// cannotWrite checks that a node with stale data cannot write.
 func cannotWrite(ctx context.Context, t *testing.T, n *vm.Node, dev string) {
 	t.Helper()
 	if out, err := n.Shell(ctx, "dd if=/dev/zero of="+dev+" bs=64k count=1 oflag=direct status=none"); err == nil {
-		t.Errorf("a node with old data could write: %s\n%s", out, must(ctx, t, n, "drbdsetup", "status", "vol", "--verbose"))
+		t.Errorf("a node with stale data could write: %s\n%s", out, must(ctx, t, n, "drbdsetup", "status", "vol", "--verbose"))
 	}
 }
 
-// twoCopiesAndClient makes a volume with copies on n2 and n3, and n1 without a disk.
-func twoCopiesAndClient(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
+// twoReplicasAndClient creates the resource "vol" with diskful replicas on n2 and n3 and a diskless replica
+// on n1.
+func twoReplicasAndClient(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-definition", "create", "vol")
@@ -84,21 +84,21 @@ func twoCopiesAndClient(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	c.client(ctx, t, "resource", "create", "n1", "vol", "--drbd-diskless")
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 	c.awaitListed(ctx, t, "vol", 2)
-	c.addNeighbours(ctx, t)
+	c.addNeighbors(ctx, t)
 	return c
 }
 
-// awaitListed waits until the product calls so many copies up to date.
-func (c cluster) awaitListed(ctx context.Context, t *testing.T, resource string, copies int) {
+// awaitListed waits until the CLI lists count replicas as UpToDate.
+func (c cluster) awaitListed(ctx context.Context, t *testing.T, resource string, count int) {
 	t.Helper()
-	c.await(ctx, t, "copies that the product knows to be good", func() (bool, string) {
+	c.await(ctx, t, "the replicas to be listed as UpToDate", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "resource", "list", "-r", resource)
-		return strings.Count(out, upToDate) == copies, out
+		return strings.Count(out, upToDate) == count, out
 	})
 }
 
-// answers lets a node answer another one again, or drops whatever it would say to it.
-func answers(ctx context.Context, t *testing.T, from, to *vm.Node, on bool) {
+// setRoute enables or drops all packets from one node to another.
+func setRoute(ctx context.Context, t *testing.T, from, to *vm.Node, on bool) {
 	t.Helper()
 	verb := "add"
 	if on {
@@ -107,7 +107,7 @@ func answers(ctx context.Context, t *testing.T, from, to *vm.Node, on bool) {
 	must(ctx, t, from, "ip", "route", verb, "blackhole", to.Addr(vm.NetA)+"/32")
 }
 
-// kernelResource is what drbdsetup tells: the kernel's word, not the product's.
+// kernelResource is a resource as reported by drbdsetup, independently of Holdfast.
 type kernelResource struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
@@ -134,8 +134,8 @@ func (c cluster) kernel(ctx context.Context, t *testing.T, n *vm.Node) map[strin
 	return all
 }
 
-// awaitDisks waits until the kernels of the machines show these disk states of a
-// resource, by machine; "" means that the resource is not there.
+// awaitDisks waits until DRBD reports the given disk states for a resource, one per node. An empty string
+// means that the node does not have the resource.
 func (c cluster) awaitDisks(ctx context.Context, t *testing.T, resource string, want ...string) {
 	t.Helper()
 	c.await(ctx, t, fmt.Sprintf("%s with the disks %q", resource, want), func() (bool, string) {
@@ -147,8 +147,8 @@ func (c cluster) awaitDisks(ctx context.Context, t *testing.T, resource string, 
 	})
 }
 
-// disk is the state of the first volume's disk, with every connection that is not up;
-// "" means that the resource is not there.
+// disk returns the disk state of the first volume, followed by the state of each connection that is not
+// Connected. It returns "" if the resource does not exist.
 func (r kernelResource) disk() string {
 	if r.Name == "" {
 		return ""
@@ -165,7 +165,7 @@ func (r kernelResource) disk() string {
 	return state
 }
 
-// device is the path of a resource's first volume.
+// device returns the device path of a resource's first volume.
 func (c cluster) device(ctx context.Context, t *testing.T, n *vm.Node, resource string) string {
 	t.Helper()
 	r, ok := c.kernel(ctx, t, n)[resource]
@@ -180,8 +180,8 @@ const (
 	diskless = "Diskless"
 )
 
-// failover: what was written through one node is read through another after the
-// first has lost its power, and the first catches up when it is back.
+// failover checks that data written on one node can be read on another after the first loses power, and that
+// the first resyncs when it returns.
 func failover(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
@@ -199,8 +199,8 @@ dd if=/dev/urandom of=/mnt/more bs=1M count=20 conv=fsync status=none`)
 	if got != sum {
 		t.Errorf("node 3 reads %s, node 2 wrote %s", got, sum)
 	}
-	do(t, l.Node(2).PowerOn(ctx))
-	do(t, l.Node(2).StartSatellite(ctx))
+	noError(t, l.Node(2).PowerOn(ctx))
+	noError(t, l.Node(2).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	more := script(ctx, t, l.Node(3), "sha256sum </mnt/more; umount /mnt")
@@ -213,8 +213,7 @@ dd if=/dev/urandom of=/mnt/more bs=1M count=20 conv=fsync status=none`)
 	c.awaitVolumes(ctx, t, nil)
 }
 
-// awaitUnused waits until the product has heard from all machines that a resource is
-// unmounted.
+// awaitUnused waits until the controller reports a resource as unused on all nodes.
 func (c cluster) awaitUnused(ctx context.Context, t *testing.T, resource string) {
 	t.Helper()
 	c.await(ctx, t, resource+" unused", func() (bool, string) {
@@ -236,8 +235,7 @@ func (c cluster) awaitUnused(ctx context.Context, t *testing.T, resource string)
 	})
 }
 
-// quorumLost: a primary that is cut off does not go on writing, and goes on when it
-// is back.
+// quorumLost checks that an isolated Primary cannot write, and can write again after it reconnects.
 func quorumLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "set-property", replicas, "DrbdOptions/Resource/on-no-quorum", "io-error")
@@ -246,8 +244,8 @@ func quorumLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	dev := c.device(ctx, t, l.Node(3), "vol")
 	write := "dd if=/dev/zero of=" + dev + " bs=64k count=1 oflag=direct status=none"
 	script(ctx, t, l.Node(3), write)
-	do(t, l.Isolate(ctx, 3))
-	c.await(ctx, t, "no quorum on the node that is cut off", func() (bool, string) {
+	noError(t, l.Isolate(ctx, 3))
+	c.await(ctx, t, "the isolated node to lose quorum", func() (bool, string) {
 		out, _ := l.Node(3).Shell(ctx, "drbdsetup status vol --verbose")
 		return strings.Contains(out, "quorum:no"), out
 	})
@@ -255,20 +253,20 @@ func quorumLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 		t.Errorf("a node without quorum could write: %s", out)
 	}
 	script(ctx, t, l.Node(2), write)
-	do(t, l.Heal(ctx))
+	noError(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	script(ctx, t, l.Node(3), write)
 }
 
-// load writes checked files to a mounted volume until it is told to stop, and notes
-// the longest pause between two writes since /run/load-anew was made.
+// load writes files to a mounted volume until /run/load is removed. It records the longest pause between two
+// writes since /run/load-reset was created.
 const load = `
 cat >/run/load.sh <<'END'
 i=0; last=$(date +%s%N); longest=0
 while [ -e /run/load ]; do
 	i=$((i+1))
-	[ -e /run/load-anew ] && { rm /run/load-anew; longest=0; }
+	[ -e /run/load-reset ] && { rm /run/load-reset; longest=0; }
 	dd if=/dev/urandom of=/mnt/f$((i%8)) bs=64k count=4 conv=fsync status=none || { echo failed >/run/load-failed; exit 1; }
 	now=$(date +%s%N); pause=$(( (now-last)/1000000 )); last=$now
 	[ $pause -gt $longest ] && longest=$pause
@@ -280,7 +278,7 @@ rm -f /run/load-failed; touch /run/load; echo 0 0 >/run/load-count
 setsid bash /run/load.sh >/run/load.log 2>&1 </dev/null &
 echo $! >/run/load.pid`
 
-// endLoad ends the writing, which must not have seen an error.
+// endLoad stops the load and fails if any write has failed.
 const endLoad = `
 rm -f /run/load
 while kill -0 $(cat /run/load.pid) 2>/dev/null; do sleep 0.1; done
@@ -288,7 +286,7 @@ while kill -0 $(cat /run/load.pid) 2>/dev/null; do sleep 0.1; done
 read writes pause </run/load-count; echo "$writes writes, longest pause $pause ms"
 `
 
-// startLoad mounts a volume on a machine and begins to write to it.
+// startLoad creates and mounts a file system on a node and starts writing to it.
 func (c cluster) startLoad(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
 	dev := c.device(ctx, t, n, resource)
@@ -296,7 +294,7 @@ func (c cluster) startLoad(ctx context.Context, t *testing.T, n *vm.Node, resour
 	c.awaitWrites(ctx, t, n)
 }
 
-// awaitWrites waits for new writes, which shows that nothing holds them up.
+// awaitWrites waits for new writes to complete, which shows that I/O is not blocked.
 func (c cluster) awaitWrites(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
 	script(ctx, t, n, `
@@ -310,22 +308,21 @@ done
 echo "no more writes: $(cat /run/load-count /run/load.log); $(drbdsetup status --verbose)" >&2; exit 1`)
 }
 
-// stopLoad ends the writing and unmounts.
+// stopLoad stops the load and unmounts the file system.
 func (c cluster) stopLoad(ctx context.Context, t *testing.T, n *vm.Node) {
 	t.Helper()
 	out := script(ctx, t, n, endLoad+"umount /mnt")
 	t.Logf("load on %s: %s", n.Name(), out)
 }
 
-// verify reads on a machine all that the load has written.
+// verify checks the files that the load has written against their checksums.
 func (c cluster) verify(ctx context.Context, t *testing.T, n *vm.Node, resource string) {
 	t.Helper()
 	dev := c.device(ctx, t, n, resource)
 	script(ctx, t, n, "mount -o ro "+dev+" /mnt && (cd /mnt && sha256sum --quiet -c sums); r=$?; umount /mnt; exit $r")
 }
 
-// toggleMigrate: replicas are added, removed, made diskless and diskful, and moved
-// while the volume is written to; the data is the same everywhere.
+// toggleMigrate adds, removes, toggles and migrates replicas during writes, and checks the data afterward.
 func toggleMigrate(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-definition", "create", "vol")
@@ -355,10 +352,10 @@ func toggleMigrate(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitVolumes(ctx, t, nil)
 }
 
-// toggleAgainAndAgain: a disk that is attached while its peers are connected becomes up
-// to date each time, also where DRBD loses the answer of a peer. Meanwhile n1 opens and closes the
-// device, because a promotion or demotion during such a stall blocks all cluster-wide state changes.
-func toggleAgainAndAgain(ctx context.Context, t *testing.T, l *vm.Lab) {
+// toggleRepeatedly attaches a disk repeatedly while its peers are connected. It must become UpToDate each
+// time, even if DRBD loses a peer's reply. Meanwhile n1 opens and closes the device, because a promotion or
+// demotion during such a stall blocks all cluster-wide state changes.
+func toggleRepeatedly(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
 	c.client(ctx, t, "resource-group", "spawn-resources", pair, "vol", "40M")
@@ -371,18 +368,18 @@ func toggleAgainAndAgain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for range 20 {
 		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--diskless")
 		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, diskless)
-		began := time.Now()
+		start := time.Now()
 		c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool)
 		c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-		longest = max(longest, time.Since(began))
+		longest = max(longest, time.Since(start))
 	}
 	must(ctx, t, l.Node(1), "rm", "/run/open")
 	stalls := strings.Count(l.Node(3).DaemonLog(ctx, vm.BinarySatellite, 10000), "drbdsetup disconnect")
 	t.Logf("%d stalls; the slowest disk was up to date after %s", stalls, longest.Round(100*time.Millisecond))
 }
 
-// toggleInUse: a node gets a disk while a program there uses the only copy on another
-// node; no write fails, also where DRBD loses that node's answer.
+// toggleInUse makes a diskless replica diskful while it is in use and only one other replica has the data. No
+// write may fail, even if DRBD loses that peer's reply.
 func toggleInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-definition", "create", "vol")
@@ -403,7 +400,7 @@ func toggleInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.verify(ctx, t, l.Node(1), "vol")
 }
 
-// growUnderLoad: a volume grows on all nodes while it is written to.
+// growUnderLoad resizes a volume during writes.
 func growUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
@@ -411,8 +408,8 @@ func growUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.startLoad(ctx, t, l.Node(2), "vol")
 	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
 	dev := c.device(ctx, t, l.Node(2), "vol")
-	// The call waits for a limited time, and emulated machines are slow.
-	c.awaitMoving(ctx, t, "the new size", func() (bool, string) {
+	// The request only waits for a limited time, and emulated VMs are slow.
+	c.awaitProgress(ctx, t, "the new size", func() (bool, string) {
 		got := script(ctx, t, l.Node(2), "blockdev --getsize64 "+dev)
 		return len(got) == len("209715200") && got >= "209715200", got
 	})
@@ -426,12 +423,12 @@ func growUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// spawnTwenty: twenty replicated volumes asked for at the same time.
+// spawnTwenty spawns 20 replicated volumes concurrently.
 func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const count = 20
 	c := bringUpReplicated(ctx, t, l)
 	errs := make(chan error, count)
-	began := time.Now()
+	start := time.Now()
 	for i := range count {
 		go func() {
 			_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", replicas, fmt.Sprintf("vol%d", i), "20M")
@@ -443,23 +440,23 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 			t.Error(err)
 		}
 	}
-	c.awaitMoving(ctx, t, "all volumes UpToDate on all nodes", func() (bool, string) {
-		good, all := 0, ""
+	c.awaitProgress(ctx, t, "all volumes UpToDate on all nodes", func() (bool, string) {
+		ready, pending := 0, ""
 		for _, n := range l.Nodes() {
 			kernel := c.kernel(ctx, t, n)
 			for i := range count {
 				name := fmt.Sprintf("vol%d", i)
 				disk := kernel[name].disk()
 				if disk == upToDate {
-					good++
+					ready++
 				} else {
-					all += fmt.Sprintf("%s on %s: %q\n", name, n.Name(), disk)
+					pending += fmt.Sprintf("%s on %s: %q\n", name, n.Name(), disk)
 				}
 			}
 		}
-		return good == count*len(l.Nodes()), all
+		return ready == count*len(l.Nodes()), pending
 	})
-	t.Logf("%d volumes are UpToDate on all nodes after %s", count, time.Since(began).Round(time.Second))
+	t.Logf("%d volumes are UpToDate on all nodes after %s", count, time.Since(start).Round(time.Second))
 	minors := map[int]bool{}
 	for _, r := range c.kernel(ctx, t, l.Node(2)) {
 		minors[r.Devices[0].Minor] = true
@@ -469,17 +466,17 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// daemonsKilled: killing controller and satellites under load holds up no write, and
-// afterwards the cluster goes on.
+// daemonsKilled checks that killing the controller and the satellites does not block writes, and that the
+// cluster works after they restart.
 func daemonsKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	do(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
 	c.awaitWrites(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
-		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
+		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.startDaemons(ctx, t)
@@ -492,11 +489,11 @@ func daemonsKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 }
 
-// controllerKilled: whatever moment the controller dies in, each flow ends as if it
-// had lived: the client repeats what was not confirmed.
+// controllerKilled kills the controller at varying points of several workflows. After the client retries the
+// unconfirmed request, the result must be the same as without the crash.
 func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
-	flows := []struct {
+	workflows := []struct {
 		args []string
 		want []string
 	}{
@@ -508,7 +505,7 @@ func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	const rounds = 10
 	for round := range rounds {
-		for i, f := range flows {
+		for i, f := range workflows {
 			// The first two replicas are those of n1 and n2.
 			c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", map[bool]string{true: "false", false: "true"}[i == 0])
 			ended := make(chan struct{})
@@ -516,11 +513,11 @@ func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 				defer close(ended)
 				_, _ = l.Node(1).Run(ctx, append([]string{vm.BinaryClient}, f.args...)...)
 			}()
-			// Each flow is hit at another moment in each round.
+			// Each round interrupts each workflow at a different point.
 			script(ctx, t, l.Node(1), fmt.Sprintf("sleep %.1f", float64(1+(3*i+4*round)%10)/10))
-			do(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+			noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
 			<-ended
-			do(t, l.StartController(ctx))
+			noError(t, l.StartController(ctx))
 			c.awaitOnline(ctx, t)
 			c.await(ctx, t, strings.Join(f.args, " ")+" repeated", func() (bool, string) {
 				out, err := l.Node(1).Run(ctx, append([]string{vm.BinaryClient}, f.args...)...)

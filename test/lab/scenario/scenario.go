@@ -1,9 +1,8 @@
-// Package scenario holds what is tried on the machines of package vm, one
-// subject a file: first the lab itself, then the product on it.
+// Package scenario contains the scenarios that run on the VMs of package vm, one subject per file. The "lab/"
+// scenarios test the lab itself; the others test Holdfast.
 //
-// Invariant: a scenario gets fresh machines and leaves nothing that another one
-// could see; it says what a user relies on and waits for states, never for time.
-// It must not import the product: it uses the binaries as a user does.
+// Each scenario gets fresh VMs, so scenarios cannot affect each other. Scenarios wait for states, never for a
+// fixed time. They use the binaries as a user would and must not import Holdfast's internal packages.
 package scenario
 
 import (
@@ -16,21 +15,21 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// Scenario is one story on a few machines.
+// Scenario is one test that runs on a set of VMs.
 type Scenario struct {
 	Name string
-	// Nodes is how many machines it needs; 0 for vm.DefaultNodes.
+	// Nodes is the number of VMs, or 0 for vm.DefaultNodes.
 	Nodes int
-	// Modules are kernel modules that have to be given by the user.
+	// Modules lists the out-of-tree kernel modules that the user must provide.
 	Modules []string
-	// Binaries says that the product's binaries are needed.
+	// Binaries is true if the scenario needs the Holdfast binaries.
 	Binaries bool
 	// Unbounded exempts a scenario from the lab's time limit, because it has timeouts of its own.
 	Unbounded bool
 	Run       func(ctx context.Context, t *testing.T, l *vm.Lab)
 }
 
-// All lists the scenarios in the order they are run in.
+// All returns the scenarios in the order in which they run.
 func All() []Scenario {
 	drbd := []string{"drbd", "drbd_transport_tcp"}
 	return slices.Concat([]Scenario{
@@ -52,20 +51,20 @@ func All() []Scenario {
 		{Name: "holdfast/clock-and-volume-group", Binaries: true, Run: clockAndGroup},
 		{Name: "replicated/failover", Modules: drbd, Binaries: true, Run: failover},
 		{Name: "replicated/quorum-lost-and-regained", Modules: drbd, Binaries: true, Run: quorumLost},
-		{Name: "replicated/quorum-lost-is-said", Modules: drbd, Binaries: true, Run: quorumLostIsSaid},
+		{Name: "replicated/quorum-loss-reported", Modules: drbd, Binaries: true, Run: quorumLossReported},
 		{Name: "replicated/toggle-and-migrate-under-load", Modules: drbd, Binaries: true, Run: toggleMigrate},
-		{Name: "replicated/toggle-again-and-again", Modules: drbd, Binaries: true, Run: toggleAgainAndAgain},
+		{Name: "replicated/toggle-repeatedly", Modules: drbd, Binaries: true, Run: toggleRepeatedly},
 		{Name: "replicated/toggle-in-use", Modules: drbd, Binaries: true, Run: toggleInUse},
 		{Name: "replicated/volume-added-in-use", Modules: drbd, Binaries: true, Run: volumeAddedInUse},
-		{Name: "replicated/volume-added-while-cut-off", Modules: drbd, Binaries: true, Run: volumeAddedWhileCutOff},
-		{Name: "replicated/old-copy-alone", Modules: drbd, Binaries: true, Run: oldCopyAlone},
-		{Name: "replicated/good-copy-deleted", Modules: drbd, Binaries: true, Run: goodCopyDeleted},
-		{Name: "replicated/good-copy-lost", Modules: drbd, Binaries: true, Run: goodCopyLost},
+		{Name: "replicated/volume-added-while-isolated", Modules: drbd, Binaries: true, Run: volumeAddedWhileIsolated},
+		{Name: "replicated/stale-replica-alone", Modules: drbd, Binaries: true, Run: staleReplicaAlone},
+		{Name: "replicated/last-uptodate-deleted", Modules: drbd, Binaries: true, Run: lastUpToDateDeleted},
+		{Name: "replicated/last-uptodate-lost", Modules: drbd, Binaries: true, Run: lastUpToDateLost},
 		{Name: "replicated/former-disk", Modules: drbd, Binaries: true, Run: formerDisk},
 		{Name: "replicated/former-diskless", Modules: drbd, Binaries: true, Run: formerDiskless},
-		{Name: "replicated/new-copy-not-told", Modules: drbd, Binaries: true, Run: newCopyNotTold},
-		{Name: "replicated/new-copy-while-one-is-away", Modules: drbd, Binaries: true, Run: newCopyWhileAway},
-		{Name: "replicated/spare-under-quorum", Modules: drbd, Binaries: true, Run: spareUnderQuorum},
+		{Name: "replicated/replica-added-satellite-down", Modules: drbd, Binaries: true, Run: replicaAddedSatelliteDown},
+		{Name: "replicated/replica-added-node-isolated", Modules: drbd, Binaries: true, Run: replicaAddedNodeIsolated},
+		{Name: "replicated/replicas-added-under-quorum", Modules: drbd, Binaries: true, Run: replicasAddedUnderQuorum},
 		{Name: "replicated/replacements-while-offline", Nodes: 4, Modules: drbd, Binaries: true,
 			Run: replacementsWhileOffline},
 		{Name: "replicated/failed-disk", Modules: drbd, Binaries: true, Run: failedDisk},
@@ -74,15 +73,15 @@ func All() []Scenario {
 		{Name: "replicated/twenty-at-once", Modules: drbd, Binaries: true, Run: spawnTwenty},
 		{Name: "replicated/daemons-killed-under-load", Modules: drbd, Binaries: true, Run: daemonsKilled},
 		{Name: "replicated/disk-failure", Modules: drbd, Binaries: true, Run: diskFailure},
-		{Name: "replicated/controller-killed-in-flows", Modules: drbd, Binaries: true, Run: controllerKilled},
+		{Name: "replicated/controller-killed-in-workflows", Modules: drbd, Binaries: true, Run: controllerKilled},
 		{Name: "snapshots/three-volumes-under-load", Modules: drbd, Binaries: true, Run: snapshotUnderLoad},
-		{Name: "snapshots/rollback-while-a-node-is-away", Modules: drbd, Binaries: true, Run: rollbackWhileAway},
+		{Name: "snapshots/rollback-while-offline", Modules: drbd, Binaries: true, Run: rollbackWhileOffline},
 		{Name: "snapshots/clone-in-use", Modules: drbd, Binaries: true, Run: cloneInUse},
 		{Name: "snapshots/controller-killed", Modules: drbd, Binaries: true, Run: controllerKilledInSnapshot},
 		{Name: "backups/node-killed-in-the-middle", Modules: drbd, Binaries: true, Run: backupUnderLoad},
 		{Name: "backups/zfs-streams", Nodes: 2, Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsBackups},
 		{Name: "backups/fifty-at-once", Binaries: true, Run: fiftyBackups},
-		{Name: "replicated/taken-over-from-linstor", Modules: drbd, Binaries: true, Run: takenOver},
+		{Name: "replicated/adopt-from-linstor", Modules: drbd, Binaries: true, Run: adoptFromLinstor},
 		{Name: "kubernetes/ha-agent-decides", Modules: drbd, Binaries: true, Run: haAgentDecides},
 		{Name: "kubernetes/satellite-image", Nodes: 2, Modules: drbd, Binaries: true, Run: satelliteImage},
 		{Name: "layers/luks", Modules: drbd, Binaries: true, Run: luksLayer},
@@ -101,10 +100,10 @@ func All() []Scenario {
 func doctorScenarios(drbd []string) []Scenario {
 	return []Scenario{
 		{Name: "doctor/split-brain", Modules: drbd, Binaries: true, Run: splitBrain},
-		{Name: "doctor/client-distrusts", Modules: drbd, Binaries: true, Run: clientDistrusts},
+		{Name: "doctor/stale-diskless-replica", Modules: drbd, Binaries: true, Run: staleDisklessReplica},
 		{Name: "doctor/all-outdated", Modules: drbd, Binaries: true, Run: allOutdated},
-		{Name: "doctor/connecting-in-vain", Modules: drbd, Binaries: true, Run: connectingInVain},
-		{Name: "doctor/lapsed-order", Modules: drbd, Binaries: true, Run: lapsedOrder},
+		{Name: "doctor/unrelated-data", Modules: drbd, Binaries: true, Run: unrelatedData},
+		{Name: "doctor/expired-discard", Modules: drbd, Binaries: true, Run: expiredDiscard},
 		{Name: "doctor/full-pool-data", Modules: drbd, Binaries: true, Run: fullData},
 		{Name: "doctor/full-pool-metadata", Modules: drbd, Binaries: true, Run: fullMetadata},
 		{Name: "doctor/out-of-sync-blocks", Modules: drbd, Binaries: true, Run: outOfSyncBlocks},
@@ -118,23 +117,23 @@ func gatewayScenarios(drbd []string) []Scenario {
 		{Name: "gateway/nfs", Modules: drbd, Binaries: true, Run: gatewayNFS},
 		{Name: "gateway/isolated", Modules: drbd, Binaries: true, Run: gatewayIsolated},
 		{Name: "gateway/replication-lost", Modules: drbd, Binaries: true, Run: gatewayReplicationLost},
-		{Name: "gateway/neighbours", Modules: drbd, Binaries: true, Run: gatewayNeighbours},
+		{Name: "gateway/two-targets", Modules: drbd, Binaries: true, Run: gatewayTwoTargets},
 		{Name: "gateway/several-nfs-targets", Modules: drbd, Binaries: true, Run: gatewaySeveralNFS},
-		{Name: "gateway/controller", Modules: drbd, Binaries: true, Run: availableController},
-		{Name: "gateway/linstor-gateway", Modules: drbd, Binaries: true, Run: besideLinstorGateway},
+		{Name: "gateway/controller", Modules: drbd, Binaries: true, Run: controllerOnDRBD},
+		{Name: "gateway/linstor-gateway", Modules: drbd, Binaries: true, Run: linstorGatewayInterop},
 	}
 }
 
-// Machines is how many machines the scenario gets.
-func (s Scenario) Machines() int {
+// NodeCount returns the number of VMs that the scenario needs.
+func (s Scenario) NodeCount() int {
 	if s.Nodes == 0 {
 		return vm.DefaultNodes
 	}
 	return s.Nodes
 }
 
-// NotRunBecause says what a scenario lacks, or nothing.
-func (s Scenario) NotRunBecause(l *vm.Lab, binaries string) string {
+// SkipReason describes the missing prerequisite of a scenario, or returns "" if it can run.
+func (s Scenario) SkipReason(l *vm.Lab, binaries string) string {
 	var missing []string
 	for _, m := range s.Modules {
 		if !l.HasModule(m) {
@@ -142,16 +141,16 @@ func (s Scenario) NotRunBecause(l *vm.Lab, binaries string) string {
 		}
 	}
 	if len(missing) > 0 {
-		return "needs the kernel modules " + strings.Join(missing, ", ") + "; give a folder with them in HOLDFAST_LAB_MODULES"
+		return "needs the kernel modules " + strings.Join(missing, ", ") + "; set HOLDFAST_LAB_MODULES to a directory that contains them"
 	}
 	if !s.Binaries {
 		return ""
 	}
 	if binaries == "" {
-		return "needs the product's binaries; give their folder in HOLDFAST_LAB_BIN"
+		return "needs the Holdfast binaries; set HOLDFAST_LAB_BIN to their directory"
 	}
 	if missing := vm.MissingBinaries(binaries); len(missing) > 0 {
-		return fmt.Sprintf("folder %s lacks %s; build them first", binaries, strings.Join(missing, ", "))
+		return fmt.Sprintf("directory %s does not contain %s; build the binaries first", binaries, strings.Join(missing, ", "))
 	}
 	return ""
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// joinArray connects a machine to the disk of n3 and starts the lock managers, without a watchdog.
+// joinArray connects a node to the disk that n3 exports and starts the lock managers without a watchdog.
 const joinArray = `
 [[ $HOSTNAME != n3 ]] || exit 0
 modprobe nvme-tcp; nvme connect -t tcp -a 10.77.0.3 -s 4420 -n ` + nvmeTarget + nvmeDisk + `
@@ -17,11 +17,11 @@ mkdir -p /run/lvm
 sanlock daemon -w 0 -U root -G root >/dev/null 2>&1 </dev/null
 lvmlockd --gl-type sanlock --sanlock-timeout 3 >/dev/null 2>&1 </dev/null`
 
-// sharedPool: two satellites use the same volume group under lvmlockd. A volume moves between them with
-// its data, is never active on both, and is destroyed with its last replica.
+// sharedPool lets two satellites use the same volume group under lvmlockd. A volume must move between them
+// with its data, never be active on both, and be destroyed with its last replica.
 func sharedPool(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c, first, second := cluster{lab: l}, l.Node(1), l.Node(2)
-	do(t, l.AddPackages(ctx, "lvm2-lockd", "sanlock"))
+	noError(t, l.AddPackages(ctx, "lvm2-lockd", "sanlock"))
 	exportDisk(ctx, t, l.Node(3))
 	everywhere(ctx, t, l, joinArray)
 	script(ctx, t, first, "vgcreate --config global/sanlock_lv_extend=128 --shared san /dev/nvme0n1")
@@ -40,7 +40,7 @@ holdfast resource create n1 vol --storage-pool san`)
 		read   = "dd if=" + device + " bs=1M count=4 iflag=direct status=none | sha256sum"
 	)
 	want := script(ctx, t, first, "dd if=/dev/urandom of="+device+" bs=1M count=4 oflag=direct status=none; "+read)
-	only := func(active, idle *vm.Node) {
+	checkExclusive := func(active, idle *vm.Node) {
 		t.Helper()
 		if got := script(ctx, t, active, read); got != want {
 			t.Errorf("%s reads %s, want %s", active.Name(), got, want)
@@ -50,11 +50,11 @@ holdfast resource create n1 vol --storage-pool san`)
 		}
 	}
 	c.client(ctx, t, "resource", "make-available", "n2", "vol")
-	only(second, first)
+	checkExclusive(second, first)
 	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "32M")
 	c.client(ctx, t, "resource", "delete", "n2", "vol")
 	c.client(ctx, t, "resource", "activate", "n1", "vol")
-	only(first, second)
+	checkExclusive(first, second)
 	if size := must(ctx, t, first, "blockdev", "--getsize64", device); size != strconv.Itoa(32<<20) {
 		t.Errorf("the volume has %s bytes", size)
 	}

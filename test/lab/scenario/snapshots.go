@@ -11,11 +11,11 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// snapshotLimit is how long writes may stand still for a snapshot, whatever happens.
+// snapshotLimit is the longest time for which a snapshot may suspend writes, even after a failure.
 const snapshotLimit = 10 * time.Second
 
-// rounds writes the number of the round to one device after the other, with noise behind it,
-// until it is told to stop: at no moment is a later device ahead of an earlier one.
+// rounds writes a round counter and random data to each device in turn, until /run/rounds is removed. The
+// counter of a later device is therefore never ahead of that of an earlier one.
 const rounds = `
 cat >/run/rounds.sh <<'END'
 i=0
@@ -33,9 +33,8 @@ setsid bash /run/rounds.sh %s >/run/rounds.log 2>&1 </dev/null &
 echo $! >/run/rounds.pid
 until [ "$(cat /run/rounds-count)" -ge 3 ] 2>/dev/null; do sleep 0.1; done`
 
-// snapshotUnderLoad: a resource with three volumes on three nodes is written to while its
-// snapshot is taken. What is restored from it is the same on all nodes, and all volumes are of
-// one moment.
+// snapshotUnderLoad takes a snapshot of a resource with three volumes on three nodes during writes. The
+// restored data must be identical on all nodes, and all volumes must be from the same point in time.
 func snapshotUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-definition", "create", "vol")
@@ -48,7 +47,7 @@ func snapshotUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitAllDisks(ctx, t, "vol", 3, upToDate, upToDate, upToDate)
 	c.allowSlowSnapshots(ctx, t)
 	script(ctx, t, l.Node(2), fmt.Sprintf(rounds, strings.Join(c.devices(ctx, t, l.Node(2), "vol"), " ")))
-	t.Logf("the snapshot is answered:\n%s", c.client(ctx, t, "--no-color", "snapshot", "create", "vol", "busy"))
+	t.Logf("snapshot create:\n%s", c.client(ctx, t, "--no-color", "snapshot", "create", "vol", "busy"))
 	written := script(ctx, t, l.Node(2), `rm /run/rounds
 while kill -0 $(cat /run/rounds.pid) 2>/dev/null; do sleep 0.1; done
 cat /run/rounds.log >&2; cat /run/rounds-count`)
@@ -70,12 +69,14 @@ cat /run/rounds.log >&2; cat /run/rounds-count`)
 	for _, dev := range c.devices(ctx, t, l.Node(1), "copy") {
 		at = append(at, number(t, script(ctx, t, l.Node(1), "head -c 12 "+dev)))
 	}
-	if at[0] < 1 || at[0] > number(t, written) || at[0] < at[1] || at[1] < at[2] || at[2] < at[0]-1 {
-		t.Errorf("the volumes were taken in the rounds %v of %s", at, written)
+	duringLoad := at[0] >= 1 && at[0] <= number(t, written)
+	consistent := at[0] >= at[1] && at[1] >= at[2] && at[2] >= at[0]-1
+	if !duringLoad || !consistent {
+		t.Errorf("the volumes are from rounds %v of %s", at, written)
 	}
 }
 
-// allowSlowSnapshots is for emulated machines, where each call of lvm takes seconds.
+// allowSlowSnapshots raises the snapshot pause limit on emulated VMs, where each LVM command takes seconds.
 func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
 	t.Helper()
 	if c.lab.Emulated() {
@@ -83,7 +84,7 @@ func (c cluster) allowSlowSnapshots(ctx context.Context, t *testing.T) {
 	}
 }
 
-// devices are the paths of a resource's volumes, in their order.
+// devices returns the device paths of a resource, ordered by volume number.
 func (c cluster) devices(ctx context.Context, t *testing.T, n *vm.Node, resource string) []string {
 	t.Helper()
 	var out []string
@@ -97,15 +98,15 @@ func number(t *testing.T, text string) int {
 	t.Helper()
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	if err != nil {
-		t.Fatalf("%q is no number", text)
+		t.Fatalf("%q is not a number", text)
 	}
 	return n
 }
 
-// rollbackWhileAway: a resource goes back to a snapshot while one of its nodes has no power;
-// that node has the same data once it is back.
-func rollbackWhileAway(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c := threeCopies(ctx, t, l)
+// rollbackWhileOffline rolls a resource back while one of its nodes is powered off. That node must have the
+// same data after it returns.
+func rollbackWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
+	c := threeReplicas(ctx, t, l)
 	dev := c.device(ctx, t, l.Node(1), "vol")
 	want := overwrite(ctx, t, l.Node(1), dev)
 	c.allowSlowSnapshots(ctx, t)
@@ -113,22 +114,22 @@ func rollbackWhileAway(ctx context.Context, t *testing.T, l *vm.Lab) {
 	overwrite(ctx, t, l.Node(1), dev)
 	c.awaitUnused(ctx, t, "vol")
 	l.Node(3).PowerOff()
-	c.await(ctx, t, "a controller that misses n3", func() (bool, string) {
+	c.await(ctx, t, "n3 to be offline", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "node", "list")
 		return strings.Contains(out, "OFFLINE"), out
 	})
 	c.client(ctx, t, "snapshot", "rollback", "vol", "good")
 	c.awaitListed(ctx, t, "vol", 2)
-	c.reads(ctx, t, want, 1, 2)
-	do(t, l.Node(3).PowerOn(ctx))
-	do(t, l.Node(3).StartSatellite(ctx))
+	c.checkData(ctx, t, want, 1, 2)
+	noError(t, l.Node(3).PowerOn(ctx))
+	noError(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	c.reads(ctx, t, want, 1, 2, 3)
+	c.checkData(ctx, t, want, 1, 2, 3)
 }
 
-// cloneInUse: a volume is cloned while it is written to. What was synced before is in the copy,
-// whose file system is whole, and the writing goes on.
+// cloneInUse clones a volume during writes. The clone must contain all previously synced data and a
+// consistent file system, and writes to the source must continue.
 func cloneInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
@@ -144,19 +145,19 @@ sha256sum </run/copy/before
 umount /run/copy
 e2fsck -fn `+c.device(ctx, t, l.Node(3), "copy")+" >&2")
 	if got != want {
-		t.Errorf("the copy has %s, want %s", got, want)
+		t.Errorf("the clone has %s, want %s", got, want)
 	}
 	c.stopLoad(ctx, t, l.Node(2))
 	c.verify(ctx, t, l.Node(2), "vol")
 }
 
-// controllerKilledInSnapshot: the controller is killed while writes stand still for a snapshot.
-// They go on before the limit, and once it is back nothing is left of the snapshot.
+// controllerKilledInSnapshot kills the controller while I/O is suspended for a snapshot. I/O must resume
+// within the limit, and the restarted controller must remove the incomplete snapshot.
 func controllerKilledInSnapshot(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUpReplicated(ctx, t, l)
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
-	// A slow node keeps the others waiting, so that the controller dies in between.
+	// A slow node keeps the others suspended long enough to kill the controller.
 	script(ctx, t, l.Node(3), `lvcreate=$(command -v lvcreate); rm $lvcreate
 printf '#!/bin/sh\nsleep 4\nexec lvm lvcreate "$@"\n' >$lvcreate; chmod +x $lvcreate`)
 	c.startLoad(ctx, t, l.Node(2), "vol")
@@ -167,22 +168,22 @@ printf '#!/bin/sh\nsleep 4\nexec lvm lvcreate "$@"\n' >$lvcreate; chmod +x $lvcr
 	}()
 	script(ctx, t, l.Node(2), `
 for i in $(seq 600); do drbdsetup status vol --verbose | grep -q suspended:.*user && exit 0; sleep 0.05; done
-echo "writes were never held back" >&2; exit 1`)
-	do(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
+echo "writes were never suspended" >&2; exit 1`)
+	noError(t, l.Node(1).KillDaemon(ctx, vm.BinaryController))
 	if err := <-ended; err == nil {
-		t.Error("the snapshot was made although the controller was killed in between")
+		t.Error("snapshot create succeeded although the controller was killed")
 	}
 	c.awaitWrites(ctx, t, l.Node(2))
 	pause := number(t, script(ctx, t, l.Node(2), "cut -d' ' -f2 /run/load-count"))
 	t.Logf("the longest pause between two writes was %d ms", pause)
 	if time.Duration(pause)*time.Millisecond >= snapshotLimit {
-		t.Errorf("writes stood still for %d ms", pause)
+		t.Errorf("writes stalled for %d ms", pause)
 	}
 	script(ctx, t, l.Node(3), "ln -sf $(command -v lvm) $(command -v lvcreate)")
-	do(t, l.StartController(ctx))
+	noError(t, l.StartController(ctx))
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
-		c.await(ctx, t, "nothing left of the snapshot on "+n.Name(), func() (bool, string) {
+		c.await(ctx, t, "the removal of the snapshot on "+n.Name(), func() (bool, string) {
 			out := must(ctx, t, n, "lvs", "--noheadings", "-o", "lv_name", "vg")
 			return !strings.Contains(out, "cut"), out
 		})

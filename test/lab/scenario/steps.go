@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// must runs a command that has to succeed and gives its trimmed output.
+// must runs a command and returns its trimmed output. It fails the test if the command fails.
 func must(ctx context.Context, t *testing.T, n *vm.Node, argv ...string) string {
 	t.Helper()
 	out, err := n.Run(ctx, argv...)
@@ -18,7 +18,7 @@ func must(ctx context.Context, t *testing.T, n *vm.Node, argv ...string) string 
 	return strings.TrimSpace(out)
 }
 
-// script runs a shell script that has to succeed and gives its trimmed output.
+// script runs a shell script and returns its trimmed output. It fails the test if the script fails.
 func script(ctx context.Context, t *testing.T, n *vm.Node, text string) string {
 	t.Helper()
 	out, err := n.Shell(ctx, text)
@@ -28,7 +28,7 @@ func script(ctx context.Context, t *testing.T, n *vm.Node, text string) string {
 	return strings.TrimSpace(out)
 }
 
-// everywhere runs a script on all machines at once; "$HOSTNAME" tells them apart.
+// everywhere runs a script on all VMs in parallel. The script can use $HOSTNAME to identify the VM.
 func everywhere(ctx context.Context, t *testing.T, l *vm.Lab, text string) {
 	t.Helper()
 	err := l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
@@ -40,15 +40,15 @@ func everywhere(ctx context.Context, t *testing.T, l *vm.Lab, text string) {
 	}
 }
 
-// do fails the scenario on an error of the lab.
-func do(t *testing.T, err error) {
+// noError fails the test if err is not nil.
+func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// thinPool makes a volume group with a thin pool on the first data disk.
+// thinPool creates a volume group with a thin pool on the first data disk.
 const thinPool = `
 vgcreate -qq vg /dev/disk/by-id/virtio-$(hostname)-data1
 lvcreate -qq --type thin-pool --zero n -L 1G -n pool vg

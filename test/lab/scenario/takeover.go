@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// asLinstorLeaves makes the volume on a machine what it is under LINSTOR: its device bears no
-// mark, and DRBD's configuration is written as LINSTOR writes it, and put into effect as LINSTOR's
-// satellite does when it starts. DRBD goes on meanwhile.
-const asLinstorLeaves = `
+// imitateLinstor makes a volume look as if LINSTOR had created it. It removes the ownership tag, rewrites the
+// DRBD configuration in LINSTOR's format, and applies it as LINSTOR's satellite does at startup. DRBD keeps
+// running.
+const imitateLinstor = `
 rm -rf /var/lib/holdfast-satellite
 for tag in $(lvs --noheadings -o lv_tags vg/vol_00000 | tr , ' '); do lvchange -qq --deltag $tag vg/vol_00000; done
 [ -z "$(lvs --noheadings -o lv_tags vg/vol_00000 | tr -d ' ')" ]
@@ -28,19 +28,19 @@ mv /run/vol.res vol.res
 cp vol.res .backup/vol.res
 drbdadm adjust vol`
 
-// links is what DRBD tells of its connections and generations; a connection that was lost and
-// made again shows in the log of the kernel.
-const links = `drbdsetup status vol --verbose | grep -c connection:Connected; dmesg | grep -c 'vol n[0-9].*conn( Connected -> ' || true`
+// connectionCounts prints the number of established DRBD connections and, from the kernel log, the number of
+// times that one was lost.
+const connectionCounts = `drbdsetup status vol --verbose | grep -c connection:Connected; dmesg | grep -c 'vol n[0-9].*conn( Connected -> ' || true`
 
-// takenOver: 'holdfast adopt' takes a volume of LINSTOR's while it is written to, gives it back, and
-// takes it once more. No connection is lost, nothing is resynced, and the device keeps all that is on it.
-func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
+// adoptFromLinstor uses `holdfast adopt` to take over a LINSTOR volume during writes, revert it, and take it
+// over again. No connection may be lost, nothing may be resynced, and the data must be intact.
+func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeReplicasAlone(ctx, t, l)
 	c.underLinstor(ctx, t)
 	script(ctx, t, l.Node(2), "mkfs.ext4 -q /dev/drbd1000 && mount /dev/drbd1000 /mnt"+load)
-	before := c.onEach(ctx, t, links)
+	before := c.onEach(ctx, t, connectionCounts)
 
-	// What somebody has changed behind LINSTOR's back is shown, and stops the switch.
+	// A change that was made outside LINSTOR is reported and aborts the switch.
 	script(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --read-balancing=round-robin")
 	out := script(ctx, t, l.Node(1), "! holdfast adopt switch --ssh labsh 2>&1 && systemctl is-active -q linstor-controller")
 	if !strings.Contains(out, "n2: no difference") || !strings.Contains(out, "drbdsetup disk-options 1000") {
@@ -56,36 +56,36 @@ func takenOver(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.switchOver(ctx, t)
 	if out := c.client(ctx, t, "resource-definition", "list"); !strings.Contains(out, "meanwhile") {
-		t.Errorf("a definition was lost on the way back and forth:\n%s", out)
+		t.Errorf("a resource definition was lost between revert and switch:\n%s", out)
 	}
-	if after := c.onEach(ctx, t, links); !slices.Equal(before, after) {
-		t.Errorf("connections of the nodes, and how many were lost: before %q, after %q", before, after)
+	if after := c.onEach(ctx, t, connectionCounts); !slices.Equal(before, after) {
+		t.Errorf("established and lost connections per node: before %q, after %q", before, after)
 	}
 	c.stopLoad(ctx, t, l.Node(2))
 	for _, n := range l.Nodes() {
 		c.verify(ctx, t, n, "vol")
 	}
 
-	// It is a volume like any other from now on.
+	// The adopted volume can be deleted like any other.
 	c.awaitUnused(ctx, t, "vol")
 	c.client(ctx, t, "resource-definition", "delete", "vol")
 	c.awaitVolumes(ctx, t, nil)
 }
 
-// standIns has what the machines lack: systemctl, a remote shell, and LINSTOR's programs.
+// stubs provides replacements for what the VMs do not have: systemctl, a remote shell and LINSTOR's commands.
 //
 //go:embed takeover.sh
-var standIns string
+var stubs string
 
-// underLinstor leaves of the cluster what LINSTOR would have: its database, files and devices.
+// underLinstor converts the cluster's database, files and devices to the state that LINSTOR would have.
 func (c cluster) underLinstor(ctx context.Context, t *testing.T) {
 	t.Helper()
 	c.awaitListed(ctx, t, "vol", 3)
-	do(t, c.lab.Node(1).KillDaemon(ctx, vm.BinaryController))
+	noError(t, c.lab.Node(1).KillDaemon(ctx, vm.BinaryController))
 	for _, n := range c.lab.Nodes() {
-		do(t, n.KillDaemon(ctx, vm.BinarySatellite))
+		noError(t, n.KillDaemon(ctx, vm.BinarySatellite))
 	}
-	everywhere(ctx, t, c.lab, standIns+asLinstorLeaves)
+	everywhere(ctx, t, c.lab, stubs+imitateLinstor)
 	script(ctx, t, c.lab.Node(1), `holdfast-controller db export-linstor /root/empty.json /root/linstor.json
 rm -r /var/lib/holdfast /var/lib/linstor.d/auth.json
 systemctl enable -q --now linstor-controller`)
@@ -96,7 +96,7 @@ func (c cluster) switchOver(ctx context.Context, t *testing.T) {
 	t.Log(c.client(ctx, t, "adopt", "switch", "--ssh", "labsh"))
 	c.awaitOnline(ctx, t)
 	for _, n := range c.lab.Nodes() {
-		c.await(ctx, t, "the mark on "+n.Name(), func() (bool, string) {
+		c.await(ctx, t, "the ownership tag on "+n.Name(), func() (bool, string) {
 			out := script(ctx, t, n, "lvs --noheadings -o lv_tags vg/vol_00000; head -n 2 /var/lib/linstor.d/vol.res")
 			return strings.Contains(out, "holdfast.uuid.") && strings.Contains(out, "Holdfast"), out
 		})

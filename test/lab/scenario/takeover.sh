@@ -1,7 +1,7 @@
 mkdir -p /run/units /usr/lib/systemd/system /usr/share/linstor-server/bin
 touch /run/units/linstor-satellite /usr/share/linstor-server/bin/{Satellite,Controller} /usr/lib/systemd/system/linstor-{satellite,controller}.service
 
-# Units of LINSTOR are a file each; units of Holdfast really run.
+# LINSTOR's units are simulated by one file each; Holdfast's units really run.
 cat >/usr/local/bin/systemctl <<'END'
 #!/bin/bash
 unit=${!#}
@@ -27,7 +27,7 @@ cat >/usr/share/linstor-server/bin/linstor-database <<'END'
 if [ "$1" = export-db ]; then cp /root/linstor.json "$2"; else cp "$2" /root/linstor.json; fi
 END
 
-# labsh ADDRESS SCRIPT: the script and the input go one way, the exit code and the output the other.
+# labsh ADDRESS SCRIPT: sends the script and its input, and returns its exit code and output.
 cat >/usr/local/bin/labsh <<'END'
 #!/bin/bash
 { printf '%s\0' "$2"; cat; } | socat -b 262144 -t 600 - "tcp:$1:2222" | { read -r code; if [ "$code" = 0 ]; then cat; else cat >&2; exit 1; fi; }
@@ -41,7 +41,7 @@ END
 chmod +x /usr/local/bin/{systemctl,labsh,labshd} /usr/share/linstor-server/bin/linstor-database
 setsid -f socat tcp-listen:2222,fork,reuseaddr exec:/usr/local/bin/labshd,nofork </dev/null >/dev/null 2>&1
 
-# The export of a LINSTOR without any object.
+# The database export of an empty LINSTOR cluster.
 jq -n '{linstor_version: "1.33.3", tables: [$ARGS.positional[] | {name: ., data: []}]}' --args \
 	NODES NODE_{NET_INTERFACES,STOR_POOL,CONNECTIONS} STOR_POOL_DEFINITIONS {RESOURCE,VOLUME}{S,_GROUPS,_DEFINITIONS} RESOURCE_CONNECTIONS \
 	LAYER_RESOURCE_IDS LAYER_DRBD_{RESOURCE,VOLUME}{S,_DEFINITIONS} LAYER_{LUKS,STORAGE}_VOLUMES PROPS_CONTAINERS KEY_VALUE_STORE FILES \

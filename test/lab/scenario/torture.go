@@ -50,7 +50,7 @@ for i in $(seq 30); do lvremove -qqy vg/filler && exit 0; sleep 1; done; exit 1`
 func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	duration, badDuration := time.ParseDuration(cmp.Or(os.Getenv("HOLDFAST_TORTURE_DURATION"), "10m"))
 	seed, badSeed := strconv.ParseUint(cmp.Or(os.Getenv("HOLDFAST_TORTURE_SEED"), "1"), 10, 64)
-	do(t, errors.Join(badDuration, badSeed))
+	noError(t, errors.Join(badDuration, badSeed))
 	c := cluster{lab: l}
 	everywhere(ctx, t, l, torturePool)
 	script(ctx, t, l.Node(1), databaseDisk)
@@ -64,7 +64,8 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	c.allowSlowSnapshots(ctx, t)
 	if l.Emulated() {
-		// Busy emulated machines miss DRBD's default of half a second, which would be a second fault.
+		// Busy emulated VMs exceed DRBD's default ping timeout of half a second, which would be a second
+		// fault.
 		c.client(ctx, t, "controller", "drbd-options", "--ping-timeout", "50")
 	}
 	c.startS3(ctx, t)
@@ -75,11 +76,11 @@ func tortureCluster(ctx context.Context, t *testing.T, l *vm.Lab) {
 	counts, err := torture.Run(ctx, c.testbed(ctx, t), options)
 	t.Logf("seed %d:\n%s", seed, counts)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, c.witness(context.WithoutCancel(ctx)))
+		t.Fatalf("%v\n%s", err, c.diagnostics(context.WithoutCancel(ctx)))
 	}
 }
 
-func (c cluster) named(name string) *vm.Node {
+func (c cluster) nodeByName(name string) *vm.Node {
 	nodes := c.lab.Nodes()
 	return nodes[slices.IndexFunc(nodes, func(n *vm.Node) bool { return n.Name() == name })]
 }
@@ -87,10 +88,10 @@ func (c cluster) named(name string) *vm.Node {
 func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 	first := c.lab.Node(1)
 	token, err := first.Get(ctx, "/var/lib/linstor.d/auth.json")
-	do(t, err)
+	noError(t, err)
 	api, err := client.New(client.Config{Controllers: []string{first.ManagementAddr()}, Token: client.ParseToken(token),
 		Transport: &http.Transport{DialContext: c.lab.Dial}})
-	do(t, err)
+	noError(t, err)
 	var names []string
 	for _, n := range c.lab.Nodes() {
 		names = append(names, n.Name())
@@ -98,7 +99,7 @@ func (c cluster) testbed(ctx context.Context, t *testing.T) torture.Testbed {
 	return torture.Testbed{API: api, Nodes: names, Replicated: true, Timeout: 5 * time.Minute,
 		Faults: c.tortureFaults(names), Leftovers: c.leftovers,
 		Shell: func(ctx context.Context, node, text string, stdin []byte) ([]byte, error) {
-			out, err := c.named(node).RunInput(ctx, string(stdin), "/bin/bash", "-euo", "pipefail", "-c", text)
+			out, err := c.nodeByName(node).RunInput(ctx, string(stdin), "/bin/bash", "-euo", "pipefail", "-c", text)
 			return []byte(out), err
 		},
 		CLI: func(ctx context.Context, stdin string, args ...string) error {
@@ -131,7 +132,7 @@ type heal = func(context.Context) error
 func (c cluster) tortureFaults(nodes []string) []torture.Fault {
 	fault := func(name string, effect torture.Effect, on []string, inject func(context.Context, *vm.Node) (heal, error)) torture.Fault {
 		return torture.Fault{Name: name, Effect: effect, Nodes: on, Inject: func(ctx context.Context, node string) (heal, error) {
-			return inject(ctx, c.named(cmp.Or(node, nodes[0])))
+			return inject(ctx, c.nodeByName(cmp.Or(node, nodes[0])))
 		}}
 	}
 	return []torture.Fault{

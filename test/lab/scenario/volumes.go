@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// spawnGrowDelete is the life of a volume with three replicas.
+// spawnGrowDelete creates, resizes and deletes a volume with three replicas.
 func spawnGrowDelete(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.spawn(ctx, t, "vol", "100M")
@@ -20,36 +20,36 @@ func spawnGrowDelete(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitVolumes(ctx, t, nil)
 }
 
-// powerOffOne: a node that loses power in the middle of a spawn catches up when
-// it is back, and no volume is there twice or missing.
+// powerOffOne powers a node off during a spawn. It must catch up when it returns, with no duplicate or
+// missing volume.
 func powerOffOne(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.spawn(ctx, t, "before", "100M")
 	c.awaitVolumes(ctx, t, map[string]int{"before": 100})
 	c.spawnUntilCut(ctx, t, "during", func() { l.Node(3).PowerOff() })
-	do(t, l.Node(3).PowerOn(ctx))
-	do(t, l.Node(3).StartSatellite(ctx))
+	noError(t, l.Node(3).PowerOn(ctx))
+	noError(t, l.Node(3).StartSatellite(ctx))
 	c.awaitOnline(ctx, t)
 	c.spawnMissing(ctx, t, "during")
 	c.awaitVolumes(ctx, t, map[string]int{"before": 100, "during": 100})
 }
 
-// powerOffAll: the site loses power in the middle of a spawn. What was confirmed
-// is there afterwards, what was not can be asked for again.
+// powerOffAll powers all nodes off during a spawn. Confirmed resources must exist afterward, and the
+// unconfirmed request can be retried.
 func powerOffAll(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.spawn(ctx, t, "before", "100M")
 	c.awaitVolumes(ctx, t, map[string]int{"before": 100})
 	c.spawnUntilCut(ctx, t, "during", l.PowerOffAll)
-	do(t, l.PowerOnAll(ctx))
+	noError(t, l.PowerOnAll(ctx))
 	c.startDaemons(ctx, t)
 	c.awaitOnline(ctx, t)
 	c.spawnMissing(ctx, t, "during")
 	c.awaitVolumes(ctx, t, map[string]int{"before": 100, "during": 100})
 }
 
-// spawnUntilCut begins a spawn and cuts the power once the first machine has
-// begun to make the volume, whatever becomes of the request.
+// spawnUntilCut starts a spawn and calls cut when node 2 starts to create the volume. The result of the
+// request is ignored.
 func (c cluster) spawnUntilCut(ctx context.Context, t *testing.T, name string, cut func()) {
 	t.Helper()
 	ended := make(chan error, 1)
@@ -59,10 +59,10 @@ func (c cluster) spawnUntilCut(ctx context.Context, t *testing.T, name string, c
 	}()
 	script(ctx, t, c.lab.Node(2), "for i in $(seq 600); do pgrep -x lvcreate >/dev/null && exit; lvs vg/"+name+"_00000 >/dev/null 2>&1 && exit; done; exit 1")
 	cut()
-	t.Logf("the interrupted spawn says: %v", <-ended)
+	t.Logf("the interrupted spawn returned: %v", <-ended)
 }
 
-// spawnMissing asks for a resource again where the interrupted request left none.
+// spawnMissing repeats a spawn if the interrupted request did not create the resource definition.
 func (c cluster) spawnMissing(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
 	var lists []struct {
@@ -80,8 +80,8 @@ func (c cluster) spawnMissing(ctx context.Context, t *testing.T, name string) {
 	c.spawn(ctx, t, name, "100M")
 }
 
-// foreignUntouched: volumes, volume groups and files that only look like the
-// product's own survive everything it does, byte for byte.
+// foreignUntouched checks that Holdfast never modifies volumes, volume groups and files that merely have
+// names like its own.
 func foreignUntouched(ctx context.Context, t *testing.T, l *vm.Lab) {
 	const foreign = `
 vgcreate -qq other /dev/disk/by-id/virtio-$(hostname)-data2
@@ -102,17 +102,17 @@ lvs --noheadings -o lv_uuid,lv_size,lv_tags other/vol_00000 vg/foreign_00000 vg/
 	everywhere(ctx, t, l, foreign)
 	before := c.onEach(ctx, t, fingerprint)
 	c.spawn(ctx, t, "vol", "100M")
-	// The name is taken on every node by a volume the product did not make: it has
-	// to refuse, now or in the resource's state, and may not adopt, grow or remove it.
+	// On every node, a foreign volume has the name that Holdfast wants. Holdfast must report an error, in the
+	// response or in the resource's state, and must not adopt, resize or remove that volume.
 	out, err := l.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources", group, "taken", "100M")
 	if !strings.Contains(fmt.Sprint(err, out), "vg/taken_00000") {
-		t.Errorf("spawning over a foreign volume says %v %s; it has to name the volume", err, out)
+		t.Errorf("spawning over a foreign volume returned %v %s; want the name of the volume", err, out)
 	}
 	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "200M")
-	// What was refused can be deleted; that takes nothing from the foreign volume.
+	// The failed resource can be deleted without affecting the foreign volume.
 	c.client(ctx, t, "resource-definition", "delete", "taken")
 	c.client(ctx, t, "resource-definition", "delete", "vol")
-	c.await(ctx, t, "volume vol gone", func() (bool, string) {
+	c.await(ctx, t, "the removal of volume vol", func() (bool, string) {
 		got := c.volumes(ctx, t, l.Node(2))
 		return len(got) == 2, fmt.Sprint(got)
 	})
@@ -124,7 +124,7 @@ lvs --noheadings -o lv_uuid,lv_size,lv_tags other/vol_00000 vg/foreign_00000 vg/
 	}
 }
 
-// onEach runs a script on one machine after the other and gives what each says.
+// onEach runs a script on each VM in turn and returns the outputs.
 func (c cluster) onEach(ctx context.Context, t *testing.T, text string) []string {
 	t.Helper()
 	var out []string

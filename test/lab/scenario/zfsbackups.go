@@ -8,12 +8,13 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// zfsBackups: the objects of a ZFS volume are what LINSTOR's "zstd -d | zfs receive" takes, an increment
-// is as small as its change, and what LINSTOR's "zfs send | zstd" makes is restored here.
+// zfsBackups checks that ZFS backups are compatible with LINSTOR in both directions: "zstd -d | zfs receive"
+// accepts Holdfast's objects, and Holdfast restores the output of "zfs send | zstd". An incremental backup
+// must be about as small as the change.
 func zfsBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := cluster{lab: l}
 	c.startDaemons(ctx, t)
-	c.makeZpools(ctx, t, []zfsPlace{{l.Node(1), "tank", "thick"}, {l.Node(2), "slim", "thin"}})
+	c.createZpools(ctx, t, []zfsSetup{{l.Node(1), "tank", "thick"}, {l.Node(2), "slim", "thin"}})
 	c.startBucket(ctx, t)
 	c.spawnIn(ctx, t, "thick", "data", "64M")
 	const device = "/dev/zvol/tank/data_00000"
@@ -24,7 +25,7 @@ func zfsBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	want := zvolSum(ctx, t, l.Node(1), "tank/data_00000")
 	c.client(ctx, t, "backup", "create", "store", "data")
 	c.awaitBackups(ctx, t, 2)
-	c.drill(ctx, t, "data")
+	c.testRestore(ctx, t, "data")
 
 	script(ctx, t, l.Node(1), `cd /srv/s3/backups
 objects=(data_00000_*)
@@ -35,7 +36,7 @@ zfs send tank/theirs@full | zstd >${objects[0]/data/them}
 zfs send -i tank/theirs@full tank/theirs@increment | zstd >${objects[1]/data/them}
 for meta in data_*.meta; do sed 's/,"holdfast":.*/}/; s/"data/"them/g' $meta >${meta/data/them}; done`)
 	if got := zvolSum(ctx, t, l.Node(1), "tank/theirs"); got != want {
-		t.Errorf("zfs receive has made %s, want %s", got, want)
+		t.Errorf("the received volume has checksum %s, want %s", got, want)
 	}
 	for _, from := range []string{"data", "them"} {
 		c.client(ctx, t, "backup", "restore", "store", l.Node(2).Name(), "of"+from, "--resource", from, "--storpool-rename", "thick=thin")

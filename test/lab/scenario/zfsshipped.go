@@ -9,13 +9,14 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/vm"
 )
 
-// zfsShipped: a ZFS snapshot and an increment go to another cluster, which is the same one here, and
-// a resource made of it there holds the same data. Nothing of the way is left in the pools.
+// zfsShipped ships a full and an incremental ZFS snapshot to a LINSTOR remote that points at the same
+// cluster. A resource that is restored from them must have the same data, and no temporary dataset may
+// remain.
 func zfsShipped(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := cluster{lab: l}
 	c.startDaemons(ctx, t)
-	places := []zfsPlace{{l.Node(1), "tank", "thick"}, {l.Node(2), "slim", "thin"}}
-	c.makeZpools(ctx, t, places)
+	setups := []zfsSetup{{l.Node(1), "tank", "thick"}, {l.Node(2), "slim", "thin"}}
+	c.createZpools(ctx, t, setups)
 	c.spawnIn(ctx, t, "thick", "data", "64M")
 	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
 	token := strings.Fields(c.client(ctx, t, "--no-color", "token", "create", "itself"))
@@ -23,8 +24,8 @@ func zfsShipped(ctx context.Context, t *testing.T, l *vm.Lab) {
 	var snaps []string
 	for _, blocks := range []string{"count=20 seek=3", "count=2 seek=22"} {
 		script(ctx, t, l.Node(1), awaitLink("tank/data_00000")+"\ndd if=/dev/urandom of=/dev/zvol/tank/data_00000 bs=1M oflag=direct status=none "+blocks)
-		began := c.client(ctx, t, "backup", "ship", "itself", "data", "copy", "--download-only", "--target-node", l.Node(2).Name(), "--storpool-rename", "thick=thin")
-		snaps = append(snaps, regexp.MustCompile(`back_\d+_\d+`).FindString(began))
+		output := c.client(ctx, t, "backup", "ship", "itself", "data", "copy", "--download-only", "--target-node", l.Node(2).Name(), "--storpool-rename", "thick=thin")
+		snaps = append(snaps, regexp.MustCompile(`back_\d+_\d+`).FindString(output))
 		c.await(ctx, t, "the snapshot in the other cluster", func() (bool, string) {
 			out := c.client(ctx, t, "--no-color", "backup", "list", "itself", "-s", snaps[len(snaps)-1])
 			return strings.Contains(out, "Success") && strings.Contains(out, snaps[0]), out // the second is based on the first
@@ -34,18 +35,18 @@ func zfsShipped(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "snapshot", "delete", "copy", snaps[0])
 	c.client(ctx, t, "snapshot", "delete", "data", snaps[0])
 	c.client(ctx, t, "resource-definition", "create", "back")
-	for _, what := range []string{"volume-definition", "resource"} {
-		c.client(ctx, t, "snapshot", what, "restore", "--from-resource", "copy", "--from-snapshot", snap, "--to-resource", "back")
+	for _, object := range []string{"volume-definition", "resource"} {
+		c.client(ctx, t, "snapshot", object, "restore", "--from-resource", "copy", "--from-snapshot", snap, "--to-resource", "back")
 	}
 	if got := zvolSum(ctx, t, l.Node(2), "slim/back_00000"); got != want {
-		t.Errorf("the other cluster has %s, sent was %s", got, want)
+		t.Errorf("the receiving cluster has checksum %s, want %s", got, want)
 	}
 
-	for _, gone := range []string{"snapshot delete copy " + snap, "snapshot delete data " + snap, "resource-definition delete copy", "resource-definition delete back", "resource-definition delete data"} {
-		c.client(ctx, t, strings.Fields(gone)...)
+	for _, command := range []string{"snapshot delete copy " + snap, "snapshot delete data " + snap, "resource-definition delete copy", "resource-definition delete back", "resource-definition delete data"} {
+		c.client(ctx, t, strings.Fields(command)...)
 	}
-	for _, p := range places {
-		c.await(ctx, t, "nothing to be left in pool "+p.zpool, func() (bool, string) {
+	for _, p := range setups {
+		c.await(ctx, t, "the removal of all datasets from pool "+p.zpool, func() (bool, string) {
 			out := must(ctx, t, p.node, "zfs", "list", "-H", "-r", "-t", "volume,snapshot", "-o", "name", p.zpool)
 			return out == "", out
 		})

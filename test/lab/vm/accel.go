@@ -21,47 +21,47 @@ const (
 	accelTCG = "tcg"
 )
 
-// probePatience is how long a guest may take to reach user space under KVM,
-// which takes a second where it works. Broken nesting hangs instead of failing.
-const probePatience = 15 * time.Second
+// probeTimeout is how long a guest may take to reach user space under KVM. A working KVM needs about a
+// second; broken nested virtualization hangs instead of failing.
+const probeTimeout = 15 * time.Second
 
-// accel is how machines are run, in QEMU's words.
+// accel holds the values of QEMU's -accel and -cpu options.
 type accel struct{ Accel, CPU string }
 
-// emulation has a processor without byte-wise string instructions, wide vectors and five levels of page
-// tables: guests prefer these, and an emulator is slow at them.
+// emulation disables fast string instructions, AVX and five-level page tables. Guests prefer them, but they
+// are slow to emulate.
 var emulation = accel{"tcg,thread=multi,tb-size=512", "max,-erms,-avx,-avx2,-la57,-smap,-pku"}
 
-// tuning are the kernel arguments of an emulated machine. Programs at fixed addresses are translated
-// once, not at each start.
+// tuning returns extra kernel arguments for an emulated VM. Without address randomization, QEMU translates a
+// binary once instead of on every start.
 func (a accel) tuning() string {
 	if a != emulation {
 		return ""
 	}
-	return " norandmaps init_on_alloc=0 apparmor=0 " + clock()
+	return " norandmaps init_on_alloc=0 apparmor=0 " + clockArgument()
 }
 
-// clock tells a machine the rate of its time stamp counter, which is the host's: on a busy host it would
-// measure it wrongly, and live up to ten times too fast. The HPET is right too, but slow to read.
-func clock() string {
+// clockArgument returns the kernel argument that sets the guest's TSC frequency to the host's. On a busy host
+// the guest miscalibrates it, and its clock can run ten times too fast. The HPET is also accurate, but slow
+// to read.
+func clockArgument() string {
 	info, _ := os.ReadFile("/proc/cpuinfo")
 	_, rest, _ := strings.Cut(string(info), "\nbogomips")
-	var bogomips float64 // on x86 twice the counter's MHz
+	var bogomips float64 // on x86, twice the TSC frequency in MHz
 	if _, err := fmt.Sscanf(rest, " : %f", &bogomips); err != nil || runtime.GOARCH != "amd64" {
 		return "clocksource=hpet"
 	}
 	return fmt.Sprintf("tsc_early_khz=%.0f", bogomips*500)
 }
 
-// candidates are tried in order; some nested hosts offer a CPU feature that
-// cannot be set.
+// candidates are tried in order. Some nested hosts advertise a CPU feature that cannot be enabled.
 var candidates = []accel{
 	{accelKVM, "host"},
 	{accelKVM, "host,-arch-capabilities"},
 }
 
-// chooseAccel finds KVM by booting a guest with it, else takes emulation. The
-// outcome is kept until the host boots again.
+// chooseAccel selects KVM if a guest boots with it, and emulation otherwise. The result is cached until the
+// host reboots.
 func chooseAccel(ctx context.Context, c Config, img image, initrd string) (accel, error) {
 	if c.Accel == accelTCG {
 		return emulation, nil
@@ -70,9 +70,9 @@ func chooseAccel(ctx context.Context, c Config, img image, initrd string) (accel
 	if err != nil {
 		return accel{}, err
 	}
-	note := filepath.Join(c.CacheDir, "accel-"+key)
+	cacheFile := filepath.Join(c.CacheDir, "accel-"+key)
 	var known accel
-	if data, err := os.ReadFile(note); err == nil && json.Unmarshal(data, &known) == nil {
+	if data, err := os.ReadFile(cacheFile); err == nil && json.Unmarshal(data, &known) == nil {
 		return known, nil
 	}
 	found, err := probeAll(ctx, c, img, initrd)
@@ -81,10 +81,10 @@ func chooseAccel(ctx context.Context, c Config, img image, initrd string) (accel
 	}
 	data, err := json.Marshal(found)
 	if err != nil {
-		return accel{}, fmt.Errorf("encode acceleration: %w", err)
+		return accel{}, fmt.Errorf("encode accelerator: %w", err)
 	}
-	if err := os.WriteFile(note, data, 0o644); err != nil {
-		return accel{}, fmt.Errorf("note acceleration: %w", err)
+	if err := os.WriteFile(cacheFile, data, 0o644); err != nil {
+		return accel{}, fmt.Errorf("cache accelerator: %w", err)
 	}
 	return found, nil
 }
@@ -92,7 +92,7 @@ func chooseAccel(ctx context.Context, c Config, img image, initrd string) (accel
 func accelKey(ctx context.Context, img image, forced string) (string, error) {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
-		return "", fmt.Errorf("identify this boot of the host: %w", err)
+		return "", fmt.Errorf("read the host's boot ID: %w", err)
 	}
 	version, err := run(ctx, "qemu-system-x86_64", "--version")
 	if err != nil {
@@ -118,17 +118,17 @@ func probeAll(ctx context.Context, c Config, img image, initrd string) (accel, e
 			reasons = append(reasons, err)
 		}
 	}
-	why := errors.Join(reasons...)
+	cause := errors.Join(reasons...)
 	if c.Accel == accelKVM {
-		return accel{}, fmt.Errorf("HOLDFAST_LAB_ACCEL asks for KVM, but no guest boots with it: %w", why)
+		return accel{}, fmt.Errorf("HOLDFAST_LAB_ACCEL is kvm, but no guest boots with KVM: %w", cause)
 	}
-	c.Log.Info("no guest boots with KVM here, machines are emulated", "cause", why)
+	c.Log.Info("KVM is not usable, falling back to emulation", "cause", cause)
 	return emulation, nil
 }
 
-// probe boots kernel and agent to user space and looks for the agent's word.
+// probe boots a guest and checks that the agent prints the probe marker.
 func probe(ctx context.Context, a accel, img image, initrd string) error {
-	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	args := append(hardware(a, defaultMemoryMiB), "-nic", "none", "-kernel", img.kernel(), "-initrd", initrd,
 		"-append", kernelArguments+" "+wire.ProbeArgument, "-serial", "stdio")
@@ -140,7 +140,7 @@ func probe(ctx context.Context, a accel, img image, initrd string) error {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s, CPU %s: the guest did not reach user space within %s", a.Accel, a.CPU, probePatience)
+		return fmt.Errorf("%s, CPU %s: the guest did not reach user space within %s", a.Accel, a.CPU, probeTimeout)
 	}
 	return fmt.Errorf("%s, CPU %s: the guest did not reach user space: %w: %s", a.Accel, a.CPU, err, tail(errs.String(), 2))
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/wire"
 )
 
-// ExitError is a command in a machine that ended with a code other than zero.
+// ExitError reports that a command in a VM exited with a non-zero status.
 type ExitError struct {
 	Node   string
 	Argv   []string
@@ -27,15 +27,15 @@ type ExitError struct {
 }
 
 func (e *ExitError) Error() string {
-	said := strings.TrimSpace(e.Stderr)
-	if said == "" {
-		said = tail(e.Stdout, 5)
+	output := strings.TrimSpace(e.Stderr)
+	if output == "" {
+		output = tail(e.Stdout, 5)
 	}
-	return fmt.Sprintf("%s: %s: exit code %d: %s", e.Node, strings.Join(e.Argv, " "), e.Code, said)
+	return fmt.Sprintf("%s: %s: exit code %d: %s", e.Node, strings.Join(e.Argv, " "), e.Code, output)
 }
 
-// Run runs a command to its end and gives its standard output. A non-zero exit
-// is an *ExitError; another error means that the outcome is unknown.
+// Run runs a command and returns its standard output. A non-zero exit status yields an *ExitError; any other
+// error means that the outcome is unknown.
 func (n *Node) Run(ctx context.Context, argv ...string) (string, error) {
 	return n.RunInput(ctx, "", argv...)
 }
@@ -45,7 +45,7 @@ func (n *Node) Shell(ctx context.Context, script string) (string, error) {
 	return n.Run(ctx, "/bin/bash", "-euo", "pipefail", "-c", script)
 }
 
-// RunInput is Run with standard input, the way for secrets.
+// RunInput is like Run but provides standard input. Use it to pass secrets.
 func (n *Node) RunInput(ctx context.Context, stdin string, argv ...string) (string, error) {
 	var out wire.Outcome
 	if err := n.call(ctx, wire.PathExec, wire.Exec{Argv: argv, Stdin: []byte(stdin)}, &out); err != nil {
@@ -57,7 +57,7 @@ func (n *Node) RunInput(ctx context.Context, stdin string, argv ...string) (stri
 	return string(out.Stdout), nil
 }
 
-// Daemon starts a command that stays; its output goes to /var/log/lab/<name>.log.
+// Daemon starts a background process whose output goes to /var/log/lab/<name>.log.
 func (n *Node) Daemon(ctx context.Context, name string, env []string, argv ...string) (pid int, err error) {
 	var out wire.Started
 	if err := n.call(ctx, wire.PathDaemon, wire.Daemon{Name: name, Argv: argv, Env: env}, &out); err != nil {
@@ -66,7 +66,7 @@ func (n *Node) Daemon(ctx context.Context, name string, env []string, argv ...st
 	return out.PID, nil
 }
 
-// Put writes a file, durably and replacing it as a whole.
+// Put writes a file atomically and durably.
 func (n *Node) Put(ctx context.Context, path string, mode os.FileMode, data io.Reader) error {
 	query := url.Values{"path": {path}, "mode": {strconv.FormatUint(uint64(mode.Perm()), 8)}}
 	res, err := n.request(ctx, http.MethodPut, wire.PathFile+"?"+query.Encode(), data)
@@ -76,7 +76,7 @@ func (n *Node) Put(ctx context.Context, path string, mode os.FileMode, data io.R
 	return res.Body.Close()
 }
 
-// Get reads a file; a missing one is an error that matches fs.ErrNotExist.
+// Get reads a file. If the file is missing, the error matches fs.ErrNotExist.
 func (n *Node) Get(ctx context.Context, path string) ([]byte, error) {
 	res, err := n.request(ctx, http.MethodGet, wire.PathFile+"?"+url.Values{"path": {path}}.Encode(), nil)
 	if err != nil {
@@ -106,13 +106,13 @@ func (n *Node) call(ctx context.Context, path string, body, into any) error {
 		return nil
 	}
 	if err := json.NewDecoder(res.Body).Decode(into); err != nil {
-		return fmt.Errorf("decode answer: %w", errCause(ctx, err))
+		return fmt.Errorf("decode response: %w", errCause(ctx, err))
 	}
 	return nil
 }
 
-// request is do for a body that is read later: a lost machine breaks the
-// connection's read only when its context ends, so it is tied to the power.
+// request is like do, for a response whose body the caller reads later. A read from a VM that was powered off
+// would block, so the context stays tied to the VM's power state until the body is closed.
 func (n *Node) request(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	ctx, stop := n.whileOn(ctx)
 	res, err := n.do(ctx, method, path, body)
@@ -128,7 +128,7 @@ func (n *Node) do(ctx context.Context, method, path string, body io.Reader) (*ht
 	address := fmt.Sprintf("http://%s%s", agentAddress(n.index), path)
 	req, err := http.NewRequestWithContext(ctx, method, address, body)
 	if err != nil {
-		return nil, fmt.Errorf("make request: %w", err)
+		return nil, fmt.Errorf("create request: %w", err)
 	}
 	res, err := n.http.Do(req)
 	if err != nil {
@@ -159,7 +159,7 @@ func agentAddress(node int) string {
 	return net.JoinHostPort(netManagement.Addr(node), strconv.Itoa(wire.Port))
 }
 
-// errCause prefers why a context ended over the fact that it has.
+// errCause returns the cause of the context's cancellation if there is one, and err otherwise.
 func errCause(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause

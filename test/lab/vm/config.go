@@ -8,18 +8,17 @@ import (
 	"path/filepath"
 )
 
-// Config is what a user can choose.
+// Config holds the user's settings for the lab.
 type Config struct {
-	// CacheDir keeps image, warm state and the running machines' files.
+	// CacheDir holds the image, the saved VM state and the files of running VMs.
 	CacheDir string
-	// ModulesDir is a folder of kernel modules (*.ko) to be loaded in every
-	// machine; empty means none.
+	// ModulesDir is an optional directory of kernel modules (*.ko) to load in every VM.
 	ModulesDir string
-	// Mirror is where Debian packages come from.
+	// Mirror is the URL of the Debian mirror.
 	Mirror string
-	// Accel forces "kvm" or "tcg"; empty means to try.
+	// Accel forces "kvm" or "tcg". If empty, the accelerator is detected.
 	Accel string
-	// Log gets the lab's progress.
+	// Log receives progress messages.
 	Log *slog.Logger
 }
 
@@ -35,7 +34,7 @@ func ConfigFromEnv(log *slog.Logger) (Config, error) {
 	if c.CacheDir == "" {
 		base, err := os.UserCacheDir()
 		if err != nil {
-			return c, fmt.Errorf("find the cache folder (or set HOLDFAST_LAB_CACHE): %w", err)
+			return c, fmt.Errorf("find the cache directory (or set HOLDFAST_LAB_CACHE): %w", err)
 		}
 		c.CacheDir = filepath.Join(base, "holdfast-lab")
 	}
@@ -54,7 +53,7 @@ func (c *Config) check() error {
 	switch c.Accel {
 	case "", accelKVM, accelTCG:
 	default:
-		return fmt.Errorf("HOLDFAST_LAB_ACCEL is %q; give kvm, tcg or nothing", c.Accel)
+		return fmt.Errorf("invalid HOLDFAST_LAB_ACCEL %q: use kvm or tcg, or unset it", c.Accel)
 	}
 	if c.ModulesDir == "" {
 		return nil
@@ -67,7 +66,7 @@ func (c *Config) check() error {
 		return err
 	}
 	if len(files) == 0 {
-		return errors.New("HOLDFAST_LAB_MODULES is " + c.ModulesDir + ", which holds no *.ko file; give a folder of kernel modules or unset it")
+		return errors.New("HOLDFAST_LAB_MODULES is " + c.ModulesDir + ", which contains no *.ko file; set it to a directory of kernel modules or unset it")
 	}
 	return nil
 }

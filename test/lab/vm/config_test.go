@@ -14,9 +14,9 @@ func TestConfigFromEnvNamesTheWrongVariable(t *testing.T) {
 		env  map[string]string
 		want string
 	}{
-		"acceleration unknown":  {map[string]string{"HOLDFAST_LAB_ACCEL": "xen"}, "HOLDFAST_LAB_ACCEL"},
-		"modules folder absent": {map[string]string{"HOLDFAST_LAB_MODULES": filepath.Join(empty, "none")}, "HOLDFAST_LAB_MODULES"},
-		"modules folder empty":  {map[string]string{"HOLDFAST_LAB_MODULES": empty}, "HOLDFAST_LAB_MODULES"},
+		"unknown accelerator":       {map[string]string{"HOLDFAST_LAB_ACCEL": "xen"}, "HOLDFAST_LAB_ACCEL"},
+		"missing modules directory": {map[string]string{"HOLDFAST_LAB_MODULES": filepath.Join(empty, "none")}, "HOLDFAST_LAB_MODULES"},
+		"empty modules directory":   {map[string]string{"HOLDFAST_LAB_MODULES": empty}, "HOLDFAST_LAB_MODULES"},
 	}
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -30,14 +30,14 @@ func TestConfigFromEnvNamesTheWrongVariable(t *testing.T) {
 	}
 }
 
-// A pid file may outlive its process and its number be given away.
-func TestKillNotedSparesOthers(t *testing.T) {
+// A PID file can outlive its process, and the PID can be reused.
+func TestKillRecordedSparesOtherProcesses(t *testing.T) {
 	dir := t.TempDir()
 	pid := []byte(strings.TrimSpace(readLink(t, "/proc/self")))
 	if err := os.WriteFile(filepath.Join(dir, "n1.pid"), pid, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := killNoted(dir); err != nil {
+	if err := killRecorded(dir); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -51,7 +51,7 @@ func readLink(t *testing.T, path string) string {
 	return target
 }
 
-func TestCachesHaveNamespacesOfTheirOwn(t *testing.T) {
+func TestNamespaceDependsOnCacheDir(t *testing.T) {
 	a, b := namespaceOf(Config{CacheDir: "/a"}), namespaceOf(Config{CacheDir: "/b"})
 	if a == b {
 		t.Errorf("both caches have namespace %s", a)
@@ -61,7 +61,7 @@ func TestCachesHaveNamespacesOfTheirOwn(t *testing.T) {
 func TestMissingBinaries(t *testing.T) {
 	dir := t.TempDir()
 	if got := len(MissingBinaries(dir)); got != len(binaries) {
-		t.Errorf("an empty folder lacks %d binaries, want %d", got, len(binaries))
+		t.Errorf("%d binaries are missing from an empty directory, want %d", got, len(binaries))
 	}
 	for _, name := range binaries {
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o755); err != nil {
@@ -69,6 +69,6 @@ func TestMissingBinaries(t *testing.T) {
 		}
 	}
 	if got := MissingBinaries(dir); got != nil {
-		t.Errorf("a full folder lacks %v", got)
+		t.Errorf("binaries are reported missing from a complete directory: %v", got)
 	}
 }

@@ -10,9 +10,8 @@ const (
 	cpioDir  = 0o040000
 )
 
-// writeCpio appends one entry of a "newc" archive, the only form the kernel
-// unpacks: a header of hexadecimal fields, the name, the data, each padded to
-// four bytes.
+// writeCpio appends an entry in the "newc" format that the kernel requires: a header of hexadecimal fields,
+// the name and the data, each padded to four bytes.
 func writeCpio(to *bytes.Buffer, name string, mode int, data []byte) {
 	const uid, gid, links, mtime, device = 0, 0, 1, 0, 0
 	fmt.Fprintf(to, "070701%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%s\x00",

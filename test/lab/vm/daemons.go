@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The binaries of the product, as built by the root Makefile.
+// The names of the Holdfast binaries, as built by the root Makefile.
 const (
 	BinaryClient     = "holdfast"
 	BinaryController = "holdfast-controller"
@@ -24,14 +24,14 @@ const (
 
 var binaries = []string{BinaryClient, BinaryController, BinarySatellite}
 
-// daemonConfig is how the product's daemons are started.
+// daemonConfig holds the settings for starting the Holdfast daemons.
 type daemonConfig struct {
 	controllerArgs []string
 	satelliteArgs  []string
-	patience       time.Duration
+	startTimeout   time.Duration
 }
 
-func defaultDaemons() daemonConfig { return daemonConfig{patience: time.Minute} }
+func defaultDaemons() daemonConfig { return daemonConfig{startTimeout: time.Minute} }
 
 // ControllerArgs sets the controller's arguments for later starts.
 func (l *Lab) ControllerArgs(args ...string) { l.daemons.controllerArgs = args }
@@ -39,7 +39,7 @@ func (l *Lab) ControllerArgs(args ...string) { l.daemons.controllerArgs = args }
 // SatelliteArgs sets the satellites' arguments for later starts.
 func (l *Lab) SatelliteArgs(args ...string) { l.daemons.satelliteArgs = args }
 
-// MissingBinaries lists which of the product's binaries a folder lacks.
+// MissingBinaries returns the Holdfast binaries that are not in dir.
 func MissingBinaries(dir string) []string {
 	var missing []string
 	for _, name := range binaries {
@@ -50,12 +50,12 @@ func MissingBinaries(dir string) []string {
 	return missing
 }
 
-// PutBinaries copies the product's binaries to all machines.
+// PutBinaries copies the Holdfast binaries to all VMs.
 func (l *Lab) PutBinaries(ctx context.Context, dir string) error {
 	if missing := MissingBinaries(dir); len(missing) > 0 {
-		return fmt.Errorf("folder %s lacks %v; build them first", dir, missing)
+		return fmt.Errorf("directory %s does not contain %v; build the binaries first", dir, missing)
 	}
-	begin := time.Now()
+	start := time.Now()
 	err := l.Each(ctx, func(ctx context.Context, n *Node) error {
 		for _, name := range binaries {
 			if err := n.putHostFile(ctx, filepath.Join(dir, name), filepath.Join(binDir, name), 0o755); err != nil {
@@ -67,7 +67,7 @@ func (l *Lab) PutBinaries(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	l.timings.add("put binaries", time.Since(begin))
+	l.timings.add("put binaries", time.Since(start))
 	return nil
 }
 
@@ -76,17 +76,17 @@ func (l *Lab) StartController(ctx context.Context) error {
 	return l.Node(1).startAndAwait(ctx, BinaryController, controllerPort, l.daemons.controllerArgs)
 }
 
-// StartSatellites starts the satellites of all machines and waits for their ports.
+// StartSatellites starts the satellites on all VMs and waits for their ports.
 func (l *Lab) StartSatellites(ctx context.Context) error {
 	return l.Each(ctx, func(ctx context.Context, n *Node) error { return n.StartSatellite(ctx) })
 }
 
-// StartSatellite starts the satellite of one machine and waits for its port.
+// StartSatellite starts the satellite on the VM and waits for its port.
 func (n *Node) StartSatellite(ctx context.Context) error {
 	return n.startAndAwait(ctx, BinarySatellite, satellitePort, n.lab.daemons.satelliteArgs)
 }
 
-// KillDaemon ends a daemon as a crash would. One that does not run is no error.
+// KillDaemon kills a daemon with SIGKILL. It is not an error if the daemon is not running.
 func (n *Node) KillDaemon(ctx context.Context, name string) error {
 	_, err := n.Run(ctx, "pkill", "-KILL", "-f", "^"+filepath.Join(binDir, name))
 	var exit *ExitError
@@ -96,7 +96,7 @@ func (n *Node) KillDaemon(ctx context.Context, name string) error {
 	return err
 }
 
-// DaemonLog gives the last lines a daemon has printed.
+// DaemonLog returns the last lines of a daemon's output.
 func (n *Node) DaemonLog(ctx context.Context, name string, lines int) string {
 	data, err := n.Get(ctx, "/var/log/lab/"+name+".log")
 	if err != nil {
@@ -111,13 +111,13 @@ func (n *Node) startAndAwait(ctx context.Context, name string, port int, args []
 	if err != nil {
 		return err
 	}
-	// One call that waits inside the machine: an agent call costs more than a look.
+	// Poll inside the VM, which is much cheaper than a request to the agent for each attempt.
 	script := fmt.Sprintf(`for i in $(seq %d); do
 	[[ -d /proc/%d ]] || exit 3
 	[[ -n $(ss -Hltn 'sport = :%d') ]] && exit 0
 	sleep 0.2
 done
-exit 4`, int(n.lab.daemons.patience/(200*time.Millisecond)), pid, port)
+exit 4`, int(n.lab.daemons.startTimeout/(200*time.Millisecond)), pid, port)
 	if _, err := n.Shell(ctx, script); err != nil {
 		return fmt.Errorf("%s: %s does not listen on port %d: %w; its log ends with:\n%s",
 			n.Name(), name, port, err, n.DaemonLog(ctx, name, 20))

@@ -1,14 +1,12 @@
-// Package vm is a laboratory of up to four virtual machines on one host: real kernels
-// with real LVM, device mapper, LUKS and NVMe, whose power and network can be
-// cut. It builds the machines' image from Debian packages, keeps their warm state
-// so that a run starts in seconds, and runs commands in them through a small agent.
+// Package vm runs a lab of up to four virtual machines on one host. The VMs have real kernels with LVM,
+// device mapper, LUKS and NVMe, and their power and network can be cut. The package builds the VM image from
+// Debian packages, saves the state of booted VMs so that a run starts in seconds, and runs commands in them
+// through a small agent.
 //
-// Invariant: everything it starts lives in one network namespace and one run
-// folder, both named after the cache folder, and ends with Close; what a killed
-// run has left is found by these names and removed by the next one. No packet of
-// a machine leaves the namespace.
+// Everything that the lab starts lives in one network namespace and one run directory, both derived from the
+// cache directory, and is removed by Close. If a run is killed, the next run finds and removes its leftovers
+// by those names. No packet from a VM leaves the namespace.
 //
-// It must not touch a process, file or interface it did not make, and must not
-// quietly do less than asked: a host that cannot run machines is an error that
-// says what to install.
+// The package never touches a process, file or interface that it did not create. If the host cannot run VMs,
+// Open fails with an error that says what to install.
 package vm

@@ -10,8 +10,8 @@ import (
 	"sort"
 )
 
-// keyOf makes a short name for a list of ingredients. Their lengths go in, so
-// that no two lists run together.
+// keyOf returns a short hash of a list of strings. It includes their lengths, so that different lists never
+// hash the same input.
 func keyOf(parts ...string) string {
 	h := sha256.New()
 	for _, p := range parts {
@@ -33,7 +33,7 @@ func fileKey(path string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil))[:16], nil
 }
 
-// moduleFiles lists the kernel modules of a folder, sorted.
+// moduleFiles returns the kernel modules in dir, sorted.
 func moduleFiles(dir string) ([]string, error) {
 	if _, err := os.Stat(dir); err != nil {
 		return nil, fmt.Errorf("HOLDFAST_LAB_MODULES: %w", err)
@@ -46,7 +46,7 @@ func moduleFiles(dir string) ([]string, error) {
 	return files, nil
 }
 
-// modulesKey changes with the name or content of any module.
+// modulesKey returns a hash of the names and contents of the modules in dir.
 func modulesKey(dir string) (string, error) {
 	if dir == "" {
 		return "none", nil

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// tools maps each program the lab starts on the host to its Debian package.
-var tools = []struct{ program, pkg string }{
+// tools maps each command that the lab runs on the host to its Debian package.
+var tools = []struct{ command, pkg string }{
 	{"qemu-system-x86_64", "qemu-system-x86"},
 	{"qemu-img", "qemu-utils"},
 	{"mmdebstrap", "mmdebstrap"},
@@ -20,11 +20,11 @@ var tools = []struct{ program, pkg string }{
 	{"bridge", "iproute2"},
 }
 
-// prepareHost makes sure that machines can be built and run here, installing
-// what is missing where that is possible.
+// prepareHost checks that this host can build and run VMs, and installs missing packages if apt-get is
+// available.
 func prepareHost(ctx context.Context, c Config) error {
 	if os.Geteuid() != 0 {
-		return errors.New("the VM lab has to run as root: it makes a network namespace, bridges and taps; use sudo make lab")
+		return errors.New("the VM lab must run as root to create a network namespace, bridges and TAP devices; use sudo make lab")
 	}
 	missing := missingPackages()
 	if len(missing) == 0 {
@@ -32,18 +32,18 @@ func prepareHost(ctx context.Context, c Config) error {
 	}
 	advice := "apt-get install --no-install-recommends " + strings.Join(missing, " ")
 	if _, err := exec.LookPath("apt-get"); err != nil {
-		return fmt.Errorf("the VM lab needs programs this host lacks; install them, on Debian with: %s", advice)
+		return fmt.Errorf("the VM lab needs commands that are not installed; on Debian, run: %s", advice)
 	}
 	c.Log.Info("installing packages the lab needs", "packages", missing)
 	if _, err := run(ctx, "apt-get", "update"); err != nil {
-		return fmt.Errorf("install what the lab needs (try yourself: %s): %w", advice, err)
+		return fmt.Errorf("install the lab's packages (to do so manually: %s): %w", advice, err)
 	}
 	args := append([]string{"DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--no-install-recommends"}, missing...)
 	if _, err := run(ctx, "env", args...); err != nil {
-		return fmt.Errorf("install what the lab needs (try yourself: %s): %w", advice, err)
+		return fmt.Errorf("install the lab's packages (to do so manually: %s): %w", advice, err)
 	}
 	if missing := missingPackages(); len(missing) > 0 {
-		return fmt.Errorf("programs are still missing after the installation of %s", strings.Join(missing, ", "))
+		return fmt.Errorf("commands are still missing after installing %s", strings.Join(missing, ", "))
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func missingPackages() []string {
 	var missing []string
 	seen := map[string]bool{}
 	for _, t := range tools {
-		if _, err := exec.LookPath(t.program); err != nil && !seen[t.pkg] {
+		if _, err := exec.LookPath(t.command); err != nil && !seen[t.pkg] {
 			seen[t.pkg] = true
 			missing = append(missing, t.pkg)
 		}
@@ -60,7 +60,7 @@ func missingPackages() []string {
 	return missing
 }
 
-// run runs a program on the host to its end and gives its output.
+// run runs a command on the host and returns its output.
 func run(ctx context.Context, name string, args ...string) (string, error) {
 	return runInput(ctx, "", name, args...)
 }
@@ -75,7 +75,7 @@ func runInput(ctx context.Context, stdin, name string, args ...string) (string, 
 	return out.String(), nil
 }
 
-// tail gives the last lines of a text.
+// tail returns the last lines of text.
 func tail(text string, lines int) string {
 	all := strings.Split(strings.TrimSpace(text), "\n")
 	if len(all) > lines {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// image is a built root file system and what its kernel boots with.
+// image is a cached root file system with its kernel and boot modules.
 type image struct {
 	dir string
 	key string
@@ -19,35 +19,35 @@ func (i image) base() string    { return filepath.Join(i.dir, "base.img") }
 func (i image) kernel() string  { return filepath.Join(i.dir, "vmlinuz") }
 func (i image) modules() string { return filepath.Join(i.dir, "boot-modules") }
 
-// ensureImage gives the image of the recipe, building it where the cache has none.
+// ensureImage returns the image for the current recipe, and builds it if it is not cached.
 func ensureImage(ctx context.Context, c Config) (image, error) {
 	key := keyOf(imageRecipe(c.Mirror)...)
 	img := image{key: key, dir: filepath.Join(c.CacheDir, "image-"+key)}
 	if _, err := os.Stat(img.dir); err == nil {
 		return img, nil
 	}
-	c.Log.Info("building the machines' image", "suite", suite, "packages", len(packages))
+	c.Log.Info("building the VM image", "suite", suite, "packages", len(packages))
 	tmp, err := os.MkdirTemp(c.CacheDir, "build-")
 	if err != nil {
-		return img, fmt.Errorf("make build folder: %w", err)
+		return img, fmt.Errorf("create build directory: %w", err)
 	}
 	defer os.RemoveAll(tmp)
 	out := image{key: key, dir: filepath.Join(tmp, "image")}
 	if err := os.Mkdir(out.dir, 0o755); err != nil {
-		return img, fmt.Errorf("make image folder: %w", err)
+		return img, fmt.Errorf("create image directory: %w", err)
 	}
 	if err := buildImage(ctx, c, filepath.Join(tmp, "root"), out); err != nil {
-		return img, fmt.Errorf("build the machines' image: %w", err)
+		return img, fmt.Errorf("build the VM image: %w", err)
 	}
 	if err := os.Rename(out.dir, img.dir); err != nil {
-		return img, fmt.Errorf("put image in place: %w", err)
+		return img, fmt.Errorf("move image into the cache: %w", err)
 	}
 	return img, nil
 }
 
 func buildImage(ctx context.Context, c Config, root string, out image) error {
 	args := []string{"--quiet", "--variant=minbase", "--include=" + strings.Join(packages, ",")}
-	for _, path := range leftOut {
+	for _, path := range excludedPaths {
 		args = append(args, "--dpkgopt=path-exclude="+path)
 	}
 	args = append(args, suite, root)
@@ -82,18 +82,18 @@ func buildImage(ctx context.Context, c Config, root string, out image) error {
 	return err
 }
 
-// trim drops what only costs room, and leaves no state two machines would share.
+// trim removes files that only waste space, and state that must not be shared between VMs.
 func trim(root string) error {
 	drop := []string{"var/cache/apt", "var/lib/apt/lists", "var/log/dpkg.log", "etc/machine-id"}
-	initrds, err := filepath.Glob(filepath.Join(root, "boot/*"))
+	paths, err := filepath.Glob(filepath.Join(root, "boot/*"))
 	if err != nil {
-		return fmt.Errorf("list boot folder: %w", err)
+		return fmt.Errorf("list boot directory: %w", err)
 	}
 	for _, path := range drop {
-		initrds = append(initrds, filepath.Join(root, path))
+		paths = append(paths, filepath.Join(root, path))
 	}
 	var errs []error
-	for _, path := range initrds {
+	for _, path := range paths {
 		errs = append(errs, os.RemoveAll(path))
 	}
 	return errors.Join(errs...)

@@ -1,4 +1,4 @@
-# First process of a lab machine, run by the agent once the root file system is there.
+# The init process of a lab VM. The agent executes it after mounting the root file system.
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 n=$(sed -n 's/.*lab\.node=\([0-9]*\).*/\1/p' /proc/cmdline)
 
@@ -28,13 +28,13 @@ for net in 0 1 255; do
 	ip link set "$dev" up
 done
 
-# configfs has to be there before it can be mounted, and before nvmet fills it.
+# The configfs module must be loaded before it can be mounted and before nvmet uses it.
 modprobe configfs
 mount -t configfs configfs /sys/kernel/config
 modprobe -a dm-thin-pool dm-crypt dm-snapshot dm-writecache dm-cache dm-cache-smq loop
 
 /lib/systemd/systemd-udevd --daemon
-# Block devices only: the rest of the hardware has nothing a lab needs, and
+# Block devices only: the lab needs no other hardware, and
 # loading its drivers takes seconds of an emulated boot.
 udevadm trigger --action=add --subsystem-match=block --subsystem-match=bdi --subsystem-match=misc
 udevadm settle

@@ -12,15 +12,14 @@ import (
 
 const agentPackage = "github.com/holdfast-storage/holdfast/test/lab/agent"
 
-// pickBootModules copies the modules the machine boots with, numbered in the
-// order they have to be loaded in.
+// pickBootModules copies the modules that a VM needs to boot, and prefixes their names with their load order.
 func pickBootModules(tree, into string) error {
 	order, err := loadOrder(tree, bootModules)
 	if err != nil {
 		return err
 	}
 	if err := os.Mkdir(into, 0o755); err != nil {
-		return fmt.Errorf("make module folder: %w", err)
+		return fmt.Errorf("create module directory: %w", err)
 	}
 	for i, path := range order {
 		name := fmt.Sprintf("%02d-%s", i, filepath.Base(path))
@@ -31,8 +30,8 @@ func pickBootModules(tree, into string) error {
 	return nil
 }
 
-// loadOrder resolves modules of a tree and what they depend on, dependencies
-// first; one that is built into the kernel needs nothing.
+// loadOrder returns the paths of the wanted modules and their dependencies, dependencies first. Modules that
+// are built into the kernel are omitted.
 func loadOrder(tree string, wanted []string) ([]string, error) {
 	deps, err := os.ReadFile(filepath.Join(tree, "modules.dep"))
 	if err != nil {
@@ -65,7 +64,7 @@ func loadOrder(tree string, wanted []string) ([]string, error) {
 		if !ok {
 			return nil, fmt.Errorf("the kernel of the image has no module %s", name)
 		}
-		// The list is complete and has the deepest dependency last.
+		// modules.dep lists all transitive dependencies, with the deepest last.
 		for _, module := range slices.Backward(needs[path]) {
 			add(module)
 		}
@@ -74,7 +73,8 @@ func loadOrder(tree string, wanted []string) ([]string, error) {
 	return order, nil
 }
 
-// ensureInitrd gives the initial RAM disk: agent, init script, boot modules.
+// ensureInitrd returns the path and cache key of the initramfs, which contains the agent, the init script and
+// the boot modules.
 func ensureInitrd(ctx context.Context, c Config, img image) (path, key string, err error) {
 	agent := filepath.Join(c.CacheDir, "agent")
 	if _, err := run(ctx, "env", "CGO_ENABLED=0", "GOOS=linux", "GOARCH=amd64", "go", "build",
@@ -98,7 +98,7 @@ func ensureInitrd(ctx context.Context, c Config, img image) (path, key string, e
 		return "", "", fmt.Errorf("write the initial RAM disk: %w", err)
 	}
 	if err := os.Rename(path+".tmp", path); err != nil {
-		return "", "", fmt.Errorf("put the initial RAM disk in place: %w", err)
+		return "", "", fmt.Errorf("move the initial RAM disk into the cache: %w", err)
 	}
 	return path, key, nil
 }

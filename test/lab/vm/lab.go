@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Lab is a set of running machines.
+// Lab is a set of running VMs.
 type Lab struct {
 	config   Config
 	log      *slog.Logger
@@ -24,7 +24,7 @@ type Lab struct {
 	initrd   string
 	stateKey string
 	accel    accel
-	// machines are all that there can be, nodes those that run since Fresh.
+	// machines holds all possible VMs, and nodes holds those that the last call to Fresh started.
 	machines []*Node
 	nodes    []*Node
 	launches chan launch
@@ -33,14 +33,14 @@ type Lab struct {
 	close    sync.Once
 }
 
-// Open prepares host, image, warm state and network. The machines run after Fresh.
+// Open prepares the host, the image, the saved VM state and the network. Call Fresh to start the VMs.
 func Open(ctx context.Context, c Config) (_ *Lab, err error) {
 	if err := prepareHost(ctx, c); err != nil {
 		return nil, err
 	}
 	l := &Lab{config: c, log: c.Log, ns: namespaceOf(c), daemons: defaultDaemons()}
 	if err := os.MkdirAll(c.CacheDir, 0o755); err != nil {
-		return nil, fmt.Errorf("make cache folder: %w", err)
+		return nil, fmt.Errorf("create cache directory: %w", err)
 	}
 	if l.lock, err = lockCache(c); err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func Open(ctx context.Context, c Config) (_ *Lab, err error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(l.runDir(), 0o755); err != nil {
-		return nil, fmt.Errorf("make run folder: %w", err)
+		return nil, fmt.Errorf("create run directory: %w", err)
 	}
 	if err := l.ns.create(ctx); err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (l *Lab) addMachines() {
 	l.nodes = l.machines
 }
 
-// prepare has everything in the cache that machines start from.
+// prepare ensures that the cache contains everything that the VMs start from.
 func (l *Lab) prepare(ctx context.Context) error {
 	var initrdKey string
 	steps := []struct {
@@ -96,11 +96,11 @@ func (l *Lab) prepare(ctx context.Context) error {
 		}},
 	}
 	for _, s := range steps {
-		begin := time.Now()
+		start := time.Now()
 		if err := s.do(); err != nil {
 			return err
 		}
-		l.timings.add("prepare "+s.name, time.Since(begin))
+		l.timings.add("prepare "+s.name, time.Since(start))
 	}
 	if err := l.prune(); err != nil {
 		return err
@@ -109,13 +109,12 @@ func (l *Lab) prepare(ctx context.Context) error {
 	return nil
 }
 
-// Fresh gives so many new machines with empty data disks and a whole network, whatever
-// was done to the earlier ones.
+// Fresh discards the current VMs and starts count new ones, with empty data disks and no network partitions.
 func (l *Lab) Fresh(ctx context.Context, count int) error {
 	if err := checkNode(count); err != nil {
 		return err
 	}
-	begin := time.Now()
+	start := time.Now()
 	l.PowerOffAll()
 	l.nodes = l.machines[:count]
 	if err := l.Heal(ctx); err != nil {
@@ -124,31 +123,30 @@ func (l *Lab) Fresh(ctx context.Context, count int) error {
 	err := l.Each(ctx, func(ctx context.Context, n *Node) error {
 		n.memoryMiB = 0
 		var err error
-		if n.disks, err = n.makeDisks(ctx, l.runDir(), l.warmRoot(n), "qcow2"); err != nil {
+		if n.disks, err = n.createDisks(ctx, l.runDir(), l.warmRoot(n), "qcow2"); err != nil {
 			return fmt.Errorf("%s: %w", n.Name(), err)
 		}
 		return n.restore(ctx, l.warmState(n))
 	})
 	if err != nil {
-		return fmt.Errorf("restore the machines: %w", err)
+		return fmt.Errorf("restore the VMs: %w", err)
 	}
-	l.timings.add(fmt.Sprintf("restore %d machines", count), time.Since(begin))
-	begin = time.Now()
+	l.timings.add(fmt.Sprintf("restore %d VMs", count), time.Since(start))
+	start = time.Now()
 	if _, err := l.Node(1).Run(ctx, "true"); err != nil {
 		return fmt.Errorf("try a first command: %w", err)
 	}
-	l.timings.add("agent call", time.Since(begin))
+	l.timings.add("agent call", time.Since(start))
 	return nil
 }
 
-// Node gives the machine with a number from 1 on. Another number is a mistake in
-// the calling code.
+// Node returns VM i, counting from 1. It panics if there is no such VM.
 func (l *Lab) Node(i int) *Node { return l.nodes[i-1] }
 
-// Nodes gives the machines that Fresh has made.
+// Nodes returns the VMs that Fresh started.
 func (l *Lab) Nodes() []*Node { return l.nodes }
 
-// Each does something on all machines at once and ends when all have.
+// Each calls f for all VMs concurrently and waits for all calls to return.
 func (l *Lab) Each(ctx context.Context, f func(ctx context.Context, n *Node) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, n := range l.nodes {
@@ -157,7 +155,7 @@ func (l *Lab) Each(ctx context.Context, f func(ctx context.Context, n *Node) err
 	return group.Wait()
 }
 
-// PowerOffAll is a power failure of the whole site.
+// PowerOffAll simulates a power failure of all VMs.
 func (l *Lab) PowerOffAll() {
 	var wait sync.WaitGroup
 	for _, n := range l.nodes {
@@ -166,12 +164,12 @@ func (l *Lab) PowerOffAll() {
 	wait.Wait()
 }
 
-// PowerOnAll boots all machines from their disks.
+// PowerOnAll boots all VMs from their disks.
 func (l *Lab) PowerOnAll(ctx context.Context) error {
 	return l.Each(ctx, func(ctx context.Context, n *Node) error { return n.PowerOn(ctx) })
 }
 
-// Accel says how the machines are run: by KVM or emulated.
+// Accel returns the QEMU accelerator in use: "kvm" or "tcg".
 func (l *Lab) Accel() string {
 	kind, _, _ := strings.Cut(l.accel.Accel, ",")
 	return kind
@@ -180,11 +178,10 @@ func (l *Lab) Accel() string {
 // Namespace is the name of the network namespace in which the bridge br0 carries NetA.
 func (l *Lab) Namespace() string { return string(l.ns) }
 
-// Emulated tells that the machines have no processor of their own, and are many times slower.
+// Emulated reports whether the VMs run without hardware virtualization, which makes them many times slower.
 func (l *Lab) Emulated() bool { return l.Accel() == accelTCG }
 
-// Close ends everything the lab has started. The consoles' logs stay until the
-// next run.
+// Close stops everything that the lab has started. The console logs are kept until the next run.
 func (l *Lab) Close() error {
 	var err error
 	l.close.Do(func() {
@@ -192,7 +189,7 @@ func (l *Lab) Close() error {
 		if l.launches != nil {
 			close(l.launches)
 		}
-		// The caller's context may be what ended the run.
+		// The caller's context may already be canceled.
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if l.ns.exists() {

@@ -12,34 +12,34 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// namespaceOf names the namespace after the cache folder: two labs with caches of
-// their own do not meet, and a lab knows its leftovers.
+// namespaceOf derives the namespace's name from the cache directory, so that labs with different caches do
+// not conflict and a lab can find its own leftovers.
 func namespaceOf(c Config) netns { return netns("holdfast-lab-" + keyOf(c.CacheDir)[:8]) }
 
-// ErrRunning means that another lab with the same cache folder is running.
-var ErrRunning = errors.New("another lab is running with this cache folder")
+// ErrRunning means that another lab with the same cache directory is running.
+var ErrRunning = errors.New("another lab is running with this cache directory")
 
 func lockCache(c Config) (*os.File, error) {
 	path := filepath.Join(c.CacheDir, "lock")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
-		return nil, fmt.Errorf("lock the cache folder: %w", err)
+		return nil, fmt.Errorf("lock the cache directory: %w", err)
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		f.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%w: %s; wait for its end, or set HOLDFAST_LAB_CACHE to another folder", ErrRunning, c.CacheDir)
+			return nil, fmt.Errorf("%w: %s; wait for it to finish, or set HOLDFAST_LAB_CACHE to another directory", ErrRunning, c.CacheDir)
 		}
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
 	return f, nil
 }
 
-// removeLeftovers removes what an earlier run that was killed has left. It is
-// called with the cache locked, so that run has really ended.
+// removeLeftovers cleans up after an earlier run that was killed. The caller holds the cache lock, which
+// proves that the earlier run has ended.
 func removeLeftovers(ctx context.Context, c Config) error {
 	ns := namespaceOf(c)
-	if err := killNoted(runDirOf(c)); err != nil {
+	if err := killRecorded(runDirOf(c)); err != nil {
 		return err
 	}
 	if ns.exists() {
@@ -66,9 +66,9 @@ func removeLeftovers(ctx context.Context, c Config) error {
 	return nil
 }
 
-// killNoted kills the processes of the pid files, where they still are QEMUs of
-// this run folder and not something else that got the number since.
-func killNoted(runDir string) error {
+// killRecorded kills the processes named in the PID files. It first checks that each is still a QEMU of this
+// run directory, because the PID may have been reused.
+func killRecorded(runDir string) error {
 	files, err := filepath.Glob(filepath.Join(runDir, "*.pid"))
 	if err != nil {
 		return fmt.Errorf("look for leftover processes: %w", err)
@@ -84,7 +84,7 @@ func killNoted(runDir string) error {
 		}
 		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		if err == nil && strings.HasPrefix(string(line), "qemu-system") && strings.Contains(string(line), runDir) {
-			if err := endProcess(pid); err != nil {
+			if err := killProcess(pid); err != nil {
 				return err
 			}
 		}
@@ -92,7 +92,7 @@ func killNoted(runDir string) error {
 	return nil
 }
 
-// killInside kills what still runs in the lab's own namespace.
+// killInside kills all processes in the lab's network namespace.
 func killInside(ctx context.Context, ns netns) error {
 	out, err := run(ctx, "ip", "netns", "pids", string(ns))
 	if err != nil {
@@ -103,15 +103,15 @@ func killInside(ctx context.Context, ns netns) error {
 		if err != nil {
 			return fmt.Errorf("look for leftover processes: %w", err)
 		}
-		if err := endProcess(pid); err != nil {
+		if err := killProcess(pid); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// endProcess kills a process and waits until it is gone.
-func endProcess(pid int) error {
+// killProcess kills a process and waits for it to exit.
+func killProcess(pid int) error {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if errors.Is(err, unix.ESRCH) {
 		return nil
@@ -121,22 +121,22 @@ func endProcess(pid int) error {
 	}
 	defer unix.Close(fd)
 	if err := unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fmt.Errorf("end leftover process %d: %w", pid, err)
+		return fmt.Errorf("kill leftover process %d: %w", pid, err)
 	}
-	const patienceMillis = 10_000
+	const timeoutMillis = 10_000
 	for {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, patienceMillis)
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, timeoutMillis)
 		if errors.Is(err, unix.EINTR) {
 			continue
 		}
 		if err != nil || n == 0 {
-			return fmt.Errorf("leftover process %d does not end: %w", pid, err)
+			return fmt.Errorf("leftover process %d does not exit: %w", pid, err)
 		}
 		return nil
 	}
 }
 
-// removeDisks frees the room of the machines' disks and keeps the logs.
+// removeDisks deletes the disk images of the VMs and keeps the logs.
 func removeDisks(runDir string) error {
 	var errs []error
 	for _, pattern := range []string{"*.qcow2", "*.img", "*.pid"} {
@@ -149,7 +149,7 @@ func removeDisks(runDir string) error {
 	return errors.Join(errs...)
 }
 
-// Clean removes the whole cache and what a killed run has left.
+// Clean removes the cache and the leftovers of a killed run.
 func Clean(ctx context.Context, c Config) error {
 	if _, err := os.Stat(c.CacheDir); errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -162,7 +162,7 @@ func Clean(ctx context.Context, c Config) error {
 	if err := removeLeftovers(ctx, c); err != nil {
 		return err
 	}
-	// Only what the lab makes: the folder was named by the user and may hold more.
+	// Remove only the lab's own files: the user chose the directory, and it may contain others.
 	for _, pattern := range []string{"image-*", "warm-*", "initrd-*", "accel-*", "agent", "lock"} {
 		files, err := filepath.Glob(filepath.Join(c.CacheDir, pattern))
 		if err != nil {

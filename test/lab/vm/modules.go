@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// HasModule says whether a kernel module was given and loaded.
+// HasModule reports whether the user has provided the named kernel module.
 func (l *Lab) HasModule(name string) bool {
 	if l.config.ModulesDir == "" {
 		return false
@@ -23,9 +23,9 @@ func moduleName(path string) string {
 	return strings.ReplaceAll(strings.TrimSuffix(filepath.Base(path), ".ko"), "-", "_")
 }
 
-// loadModules installs the given modules in a machine, before those of its own
-// kernel, and loads them now and at every boot. A module that does not load is an
-// error: scenarios would silently run with another one or none.
+// loadModules installs the user's modules in a VM, with precedence over the kernel's own, and loads them now
+// and on every boot. A module that fails to load is an error, because scenarios would otherwise silently run
+// with a different version or without it.
 func (l *Lab) loadModules(ctx context.Context, n *Node) error {
 	if l.config.ModulesDir == "" {
 		return nil

@@ -12,11 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Network is one of the two networks between the machines.
+// Network identifies a network between the VMs.
 type Network int
 
-// The data networks; the agent uses a third that no partition touches and on
-// which the machines cannot reach each other.
+// NetA and NetB are the data networks. The agent uses netManagement, which partitions do not affect and on
+// which the VMs cannot reach each other.
 const (
 	NetA Network = 0 // 10.77.0.0/24
 	NetB Network = 1 // 10.77.1.0/24
@@ -35,7 +35,7 @@ func (n Network) bridge() string      { return fmt.Sprintf("br%d", int(n)) }
 func (n Network) tap(node int) string { return fmt.Sprintf("n%dt%d", node, int(n)) }
 func (n Network) mac(node int) string { return fmt.Sprintf("52:54:00:4d:%02x:%02x", int(n), node) }
 
-// netns is the network namespace all machines live in.
+// netns is the name of the network namespace that contains all VMs.
 type netns string
 
 func (n netns) path() string { return filepath.Join("/run/netns", string(n)) }
@@ -45,15 +45,15 @@ func (n netns) exists() bool {
 	return err == nil
 }
 
-// create makes the namespace with bridges and taps. It has no way out.
+// create creates the namespace with its bridges and TAP devices. It has no route to the outside.
 func (n netns) create(ctx context.Context) error {
 	if _, err := run(ctx, "ip", "netns", "add", string(n)); err != nil {
-		return fmt.Errorf("make network namespace: %w", err)
+		return fmt.Errorf("create network namespace: %w", err)
 	}
 	var script strings.Builder
 	fmt.Fprintln(&script, "link set lo up")
 	for _, nw := range allNetworks {
-		// The address is fixed because restored machines remember it.
+		// The MAC address is fixed because restored VMs have it in their ARP cache.
 		fmt.Fprintf(&script, "link add %s address %s type bridge stp_state 0 forward_delay 0\n", nw.bridge(), nw.mac(hostNumber))
 		fmt.Fprintf(&script, "address add %s/24 dev %s\n", nw.Addr(hostNumber), nw.bridge())
 		fmt.Fprintf(&script, "link set %s up\n", nw.bridge())
@@ -63,7 +63,7 @@ func (n netns) create(ctx context.Context) error {
 		}
 	}
 	if _, err := runInput(ctx, script.String(), "ip", "-n", string(n), "-batch", "-"); err != nil {
-		return fmt.Errorf("make bridges and taps: %w", err)
+		return fmt.Errorf("create bridges and TAP devices: %w", err)
 	}
 	for node := 1; node <= MaxNodes; node++ {
 		if err := n.isolatePort(ctx, netManagement.tap(node), true); err != nil {
@@ -80,7 +80,7 @@ func (n netns) remove(ctx context.Context) error {
 	return nil
 }
 
-// isolatePort keeps a port from reaching other isolated ports of its bridge.
+// isolatePort sets or clears the isolation of a bridge port. Isolated ports cannot reach each other.
 func (n netns) isolatePort(ctx context.Context, tap string, on bool) error {
 	state := "off"
 	if on {
@@ -99,8 +99,8 @@ func (n netns) setLink(ctx context.Context, tap, state string) error {
 	return nil
 }
 
-// do runs f on a thread that is inside the namespace. The thread is never given
-// back: it ends with f, so nothing else can come to run in there by accident.
+// do runs f on an OS thread inside the namespace. The thread is never unlocked, so it exits with f and no
+// other goroutine can run in the namespace by accident.
 func (n netns) do(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -126,7 +126,7 @@ func (n netns) enter() error {
 	return nil
 }
 
-// dial connects from inside the namespace; a socket stays where it was made.
+// dial connects from inside the namespace. The socket remains in the namespace in which it was created.
 func (n netns) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	var conn net.Conn
 	err := n.do(func() error {

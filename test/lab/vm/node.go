@@ -15,14 +15,13 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/wire"
 )
 
-// ErrPowerOff is what calls end with when their machine loses power.
-var ErrPowerOff = errors.New("the machine is powered off")
+// ErrPowerOff is returned by calls to a VM that is, or gets, powered off.
+var ErrPowerOff = errors.New("the VM is powered off")
 
-// bootPatience is how long a machine may take to answer; emulated on a loaded
-// host it has taken half a minute.
-const bootPatience = 3 * time.Minute
+// bootTimeout is how long a VM may take to boot. Emulation on a busy host can need half a minute.
+const bootTimeout = 3 * time.Minute
 
-// Node is one machine.
+// Node is one VM.
 type Node struct {
 	lab   *Lab
 	index int
@@ -41,22 +40,22 @@ func newNode(l *Lab, index int) *Node {
 	n := &Node{lab: l, index: index}
 	n.http = &http.Client{Transport: &http.Transport{
 		DialContext: l.Dial,
-		// A kept connection would outlive a power cut and swallow the next request.
+		// An idle connection would survive a power cut and then lose the next request.
 		MaxIdleConnsPerHost: -1,
 	}}
 	return n
 }
 
-// Name is the machine's host name: n1, n2 and so on.
+// Name returns the VM's host name: n1, n2 and so on.
 func (n *Node) Name() string { return fmt.Sprintf("n%d", n.index) }
 
-// Addr is the machine's address in a data network.
+// Addr returns the VM's address in a data network.
 func (n *Node) Addr(nw Network) string { return nw.Addr(n.index) }
 
-// ManagementAddr is the machine's address on the network that no partition affects; see Lab.Dial.
+// ManagementAddr returns the VM's address on the network that partitions do not affect; see Lab.Dial.
 func (n *Node) ManagementAddr() string { return netManagement.Addr(n.index) }
 
-// Dial connects from the host to an address of a machine.
+// Dial connects from the host to an address of a VM.
 func (l *Lab) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return l.ns.dial(ctx, network, address)
 }
@@ -77,12 +76,12 @@ func (n *Node) Disk(i int) string {
 	return fmt.Sprintf("/dev/disk/by-id/virtio-%s-data%d", n.Name(), i)
 }
 
-// ConsoleLog is the host's file with all the machine's kernel has printed.
+// ConsoleLog returns the path of the file on the host that receives the VM's console output.
 func (n *Node) ConsoleLog() string { return filepath.Join(n.lab.runDir(), n.Name()+"-console.log") }
 
 func (n *Node) pidFile() string { return filepath.Join(n.lab.runDir(), n.Name()+".pid") }
 
-// ConsoleTail gives the last lines of the console.
+// ConsoleTail returns the last lines of the console output.
 func (n *Node) ConsoleTail(lines int) string {
 	data, err := os.ReadFile(n.ConsoleLog())
 	if err != nil {
@@ -91,8 +90,8 @@ func (n *Node) ConsoleTail(lines int) string {
 	return tail(string(data), lines)
 }
 
-// PowerOff cuts the power: no process of the machine gets to do anything more.
-// What it has written to its disks stays. Without power it does nothing.
+// PowerOff stops the VM instantly, like a power failure. Data that it has written to its disks is kept. It
+// does nothing if the VM is already off.
 func (n *Node) PowerOff() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -104,9 +103,9 @@ func (n *Node) PowerOff() {
 	n.proc = nil
 }
 
-// PowerOn boots the machine from its disks and waits for its agent.
+// PowerOn boots the VM from its disks and waits for its agent.
 func (n *Node) PowerOn(ctx context.Context) error {
-	begin := time.Now()
+	start := time.Now()
 	if err := n.startQEMU(ctx); err != nil {
 		return err
 	}
@@ -116,11 +115,11 @@ func (n *Node) PowerOn(ctx context.Context) error {
 	if err := n.setClock(ctx); err != nil {
 		return err
 	}
-	n.lab.timings.add("boot to agent", time.Since(begin))
+	n.lab.timings.add("boot to agent", time.Since(start))
 	return nil
 }
 
-// restore starts the machine from a saved state.
+// restore starts the VM from a saved state.
 func (n *Node) restore(ctx context.Context, state string) error {
 	if err := n.startQEMU(ctx, "-incoming", "exec:cat '"+state+"'"); err != nil {
 		return err
@@ -138,7 +137,7 @@ func (n *Node) startQEMU(ctx context.Context, more ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.proc != nil {
-		return fmt.Errorf("%s is powered on already", n.Name())
+		return fmt.Errorf("%s is already powered on", n.Name())
 	}
 	proc, err := n.lab.start(append(n.arguments(n.disks), more...), n.pidFile())
 	if err != nil {
@@ -148,7 +147,7 @@ func (n *Node) startQEMU(ctx context.Context, more ...string) error {
 	n.power, n.cut = context.WithCancelCause(context.Background())
 	go func(cut context.CancelCauseFunc) {
 		<-proc.ended
-		cut(fmt.Errorf("%s: QEMU has ended: %s", n.Name(), tail(proc.stderr.String(), 5)))
+		cut(fmt.Errorf("%s: QEMU has exited: %s", n.Name(), tail(proc.stderr.String(), 5)))
 	}(n.cut)
 	if err := proc.handshake(ctx); err != nil {
 		return fmt.Errorf("%s: %w", n.Name(), err)
@@ -156,7 +155,7 @@ func (n *Node) startQEMU(ctx context.Context, more ...string) error {
 	return nil
 }
 
-// whileOn gives a context that also ends when the machine loses power.
+// whileOn returns a context that is also canceled when the VM is powered off.
 func (n *Node) whileOn(ctx context.Context) (context.Context, func()) {
 	n.mu.Lock()
 	power := n.power
@@ -171,7 +170,7 @@ func (n *Node) whileOn(ctx context.Context) (context.Context, func()) {
 }
 
 func (n *Node) awaitAgent(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, bootPatience, fmt.Errorf("no answer within %s", bootPatience))
+	ctx, cancel := context.WithTimeoutCause(ctx, bootTimeout, fmt.Errorf("no response within %s", bootTimeout))
 	defer cancel()
 	ctx, stop := n.whileOn(ctx)
 	defer stop()
@@ -195,7 +194,7 @@ func (n *Node) awaitAgent(ctx context.Context) error {
 func (n *Node) setClock(ctx context.Context) error {
 	seed := make([]byte, 64)
 	if _, err := rand.Read(seed); err != nil {
-		return fmt.Errorf("make random seed: %w", err)
+		return fmt.Errorf("generate random seed: %w", err)
 	}
 	if err := n.call(ctx, wire.PathClock, wire.Clock{UnixNano: time.Now().UnixNano(), Entropy: seed}, nil); err != nil {
 		return fmt.Errorf("%s: set clock: %w", n.Name(), err)

@@ -13,8 +13,8 @@ import (
 //go:embed packages.sh
 var packagesScript string
 
-// AddPackages unpacks Debian packages that few scenarios need on all machines. Their maintainer
-// scripts are not run, so that nothing is enabled.
+// AddPackages unpacks Debian packages on all VMs, for the few scenarios that need them. Their maintainer
+// scripts are not run, so no service is enabled.
 func (l *Lab) AddPackages(ctx context.Context, names ...string) error {
 	archive, err := l.PackageArchive(ctx, names...)
 	if err != nil {
@@ -23,8 +23,8 @@ func (l *Lab) AddPackages(ctx context.Context, names ...string) error {
 	return l.Unpack(ctx, archive)
 }
 
-// PackageArchive returns the path of a cached tar file with the content of Debian packages, and of the
-// dependencies that the machines do not have. Machine 1 must be running.
+// PackageArchive returns the path of a cached tar file with the content of Debian packages and of the
+// dependencies that the VMs do not have. VM 1 must be running.
 func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, error) {
 	work := filepath.Join(l.config.CacheDir, "packages-"+suite)
 	archive := filepath.Join(work, strings.Join(names, "+")+".tar")
@@ -43,7 +43,7 @@ func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, erro
 	return archive, nil
 }
 
-// Unpack unpacks a tar file of the host into the root folder of all machines.
+// Unpack extracts a tar file from the host into the root directory of all VMs.
 func (l *Lab) Unpack(ctx context.Context, archive string) error {
 	return l.Each(ctx, func(ctx context.Context, n *Node) error {
 		if err := n.putHostFile(ctx, archive, "/run/unpack.tar", 0o600); err != nil {
@@ -54,8 +54,8 @@ func (l *Lab) Unpack(ctx context.Context, archive string) error {
 	})
 }
 
-// systemdInit makes systemd the first process from the next boot on. The machines boot into /bin/sh: a
-// script in its place covers itself with the real shell, sets the machine up as usual, and goes on with systemd.
+// systemdInit makes systemd PID 1 from the next boot on. The VMs boot into /bin/sh, so it replaces that with
+// a script which bind-mounts the real shell over itself, runs the usual setup and executes systemd.
 const systemdInit = `
 rm -rf /etc/systemd/system/*.wants /lib/systemd/system-generators /lib/systemd/system/{sysinit,sockets,timers,multi-user}.target.wants
 cat >/etc/systemd/system/lab.service <<'END'
@@ -78,7 +78,7 @@ exec /lib/systemd/systemd --unit=multi-user.target
 END
 chmod +x /bin/sh.new; mv /bin/sh.new /bin/sh; sync`
 
-// BootSystemd restarts all machines with systemd, for scenarios about units.
+// BootSystemd reboots all VMs with systemd, for scenarios that test unit files.
 func (l *Lab) BootSystemd(ctx context.Context) error {
 	if err := l.AddPackages(ctx, "systemd"); err != nil {
 		return err

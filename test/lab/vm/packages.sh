@@ -1,5 +1,5 @@
-# Packs Debian packages, and the dependencies that a machine lacks, into a tar file.
-# Arguments: the tar file, a folder with sources.list and the machine's dpkg status, the packages.
+# Packs Debian packages, and the dependencies that a VM does not have, into a tar file.
+# Arguments: the tar file, a directory with sources.list and the VM's dpkg status, the packages.
 set -e
 out=$1 work=$2
 shift 2

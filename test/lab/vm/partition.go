@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Isolate cuts nodes off from all others on both data networks. Nothing is
-// refused, packets just vanish; the agent still reaches the node.
+// Isolate disconnects nodes from all others on both data networks. Packets are dropped silently. The agent
+// remains reachable.
 func (l *Lab) Isolate(ctx context.Context, nodes ...int) error {
 	for _, node := range nodes {
 		for _, nw := range []Network{NetA, NetB} {
@@ -18,7 +18,7 @@ func (l *Lab) Isolate(ctx context.Context, nodes ...int) error {
 	return nil
 }
 
-// Unplug cuts one node off on one data network.
+// Unplug disconnects one node from one data network.
 func (l *Lab) Unplug(ctx context.Context, nw Network, node int) error {
 	if err := checkNode(node); err != nil {
 		return err
@@ -29,9 +29,9 @@ func (l *Lab) Unplug(ctx context.Context, nw Network, node int) error {
 	return nil
 }
 
-// Part cuts the nodes off from each other on both data networks, but neither
-// from a node that is not named nor from the host.
-func (l *Lab) Part(ctx context.Context, nodes ...int) error {
+// Partition disconnects the given nodes from each other on both data networks. They still reach the other
+// nodes and the host.
+func (l *Lab) Partition(ctx context.Context, nodes ...int) error {
 	for _, node := range nodes {
 		if err := checkNode(node); err != nil {
 			return err
@@ -45,7 +45,7 @@ func (l *Lab) Part(ctx context.Context, nodes ...int) error {
 	return nil
 }
 
-// Heal undoes every Isolate, Unplug and Part.
+// Heal undoes every Isolate, Unplug and Partition.
 func (l *Lab) Heal(ctx context.Context) error {
 	for node := 1; node <= MaxNodes; node++ {
 		for _, nw := range []Network{NetA, NetB} {

@@ -9,12 +9,11 @@ import (
 	"time"
 )
 
-// kept says how many of the most recently used entries of each kind the cache
-// holds: enough to switch between two sets of modules without rebuilding.
-var kept = map[string]int{"image-*": 2, "initrd-*": 2, "warm-*": 2, "accel-*": 4}
+// cacheLimits is the number of most recently used entries to keep for each kind of cache entry. It is enough
+// to switch between two sets of modules without a rebuild.
+var cacheLimits = map[string]int{"image-*": 2, "initrd-*": 2, "warm-*": 2, "accel-*": 4}
 
-// prune marks the entries of this run as used and removes those that recipes and
-// binaries have moved on from.
+// prune marks the cache entries of this run as used and removes the least recently used ones.
 func (l *Lab) prune() error {
 	now := time.Now()
 	for _, path := range []string{l.image.dir, l.initrd, l.warmDir()} {
@@ -22,7 +21,7 @@ func (l *Lab) prune() error {
 			return fmt.Errorf("mark cache entry as used: %w", err)
 		}
 	}
-	for pattern, count := range kept {
+	for pattern, count := range cacheLimits {
 		if err := keepNewest(filepath.Join(l.config.CacheDir, pattern), count); err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// qemu is one running emulator.
+// qemu is a running QEMU process.
 type qemu struct {
 	cmd    *exec.Cmd
 	qmp    *qmp
@@ -21,8 +21,8 @@ type qemu struct {
 	ended  chan struct{}
 }
 
-// hardware is what a machine consists of. Saved state can be restored only into
-// the same hardware, so all of it goes into the state's key.
+// hardware returns the QEMU options that define the virtual hardware. A saved state can only be restored on
+// the same hardware, so these options are part of the state's cache key.
 func hardware(a accel, memoryMiB int) []string {
 	return []string{
 		"-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
@@ -32,7 +32,7 @@ func hardware(a accel, memoryMiB int) []string {
 	}
 }
 
-// arguments are the whole command line of one machine.
+// arguments returns the QEMU command line of the VM.
 func (n *Node) arguments(d disks) []string {
 	args := hardware(n.lab.accel, cmp.Or(n.memoryMiB, defaultMemoryMiB))
 	args = append(args,
@@ -64,7 +64,7 @@ func (n *Node) arguments(d disks) []string {
 	return args
 }
 
-// start starts an emulator inside the namespace.
+// start starts QEMU inside the namespace.
 func (l *Lab) start(args []string, pidFile string) (*qemu, error) {
 	q := &qemu{cmd: exec.Command("qemu-system-x86_64", args...), stderr: new(bytes.Buffer), ended: make(chan struct{})}
 	q.cmd.Stderr = q.stderr
@@ -76,27 +76,27 @@ func (l *Lab) start(args []string, pidFile string) (*qemu, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start QEMU: %w", err)
 	}
-	// Not in the terminal's process group, or Ctrl-C would cut the power before
-	// the lab could clean up; but never to outlive this process.
+	// QEMU gets its own process group, or Ctrl-C would kill it before the lab can clean up. Pdeathsig ensures
+	// that it does not outlive this process.
 	q.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := l.launch(q.cmd); err != nil {
 		return nil, fmt.Errorf("start QEMU: %w", err)
 	}
 	q.qmp = newQMP(stdin, stdout)
 	go func() {
-		_ = q.cmd.Wait() // it is killed, or its last words are on stderr
+		_ = q.cmd.Wait() // it was killed, or the reason is on stderr
 		close(q.ended)
 	}()
 	if err := os.WriteFile(pidFile, []byte(strconv.Itoa(q.cmd.Process.Pid)), 0o644); err != nil {
 		q.kill()
-		return nil, fmt.Errorf("note QEMU's process: %w", err)
+		return nil, fmt.Errorf("write QEMU's PID file: %w", err)
 	}
 	return q, nil
 }
 
-// kill is a power failure.
+// kill stops QEMU instantly and waits for it to exit.
 func (q *qemu) kill() {
-	_ = q.cmd.Process.Kill() // an ended process is what is wanted
+	_ = q.cmd.Process.Kill() // it may have exited already
 	<-q.ended
 }
 
@@ -107,8 +107,8 @@ func (q *qemu) handshake(ctx context.Context) error {
 	return nil
 }
 
-// launcher starts processes from one thread that lives as long as the lab: the
-// kernel's parent-death signal is sent when the starting thread ends.
+// launcher starts all processes from one thread that lives as long as the lab, because the kernel sends the
+// parent-death signal when the starting thread exits.
 func (l *Lab) launcher() {
 	runtime.LockOSThread()
 	err := l.ns.enter()
@@ -132,7 +132,7 @@ func (l *Lab) launch(cmd *exec.Cmd) error {
 	return <-request.done
 }
 
-// disks are the files behind a machine's disks.
+// disks holds the paths of a VM's disk images.
 type disks struct {
 	root string
 	data []string
@@ -140,7 +140,7 @@ type disks struct {
 	extra string
 }
 
-// Extend sets the machine's memory and adds a private copy of a raw disk image, which appears as
+// Extend sets the VM's memory size and adds a private copy of a raw disk image, which appears as
 // /dev/disk/by-id/virtio-extra. Both apply from the next PowerOn until Fresh.
 func (n *Node) Extend(ctx context.Context, memoryMiB int, image string) error {
 	n.mu.Lock()
@@ -153,24 +153,24 @@ func (n *Node) Extend(ctx context.Context, memoryMiB int, image string) error {
 	return nil
 }
 
-// makeDisks makes an overlay on a root image and empty data disks.
-func (n *Node) makeDisks(ctx context.Context, dir, backing, format string) (disks, error) {
+// createDisks creates an overlay of the root image and empty data disks.
+func (n *Node) createDisks(ctx context.Context, dir, backing, format string) (disks, error) {
 	d := disks{root: filepath.Join(dir, n.Name()+"-root.qcow2")}
 	if _, err := run(ctx, "qemu-img", "create", "-q", "-f", "qcow2", "-F", format, "-b", backing, d.root); err != nil {
-		return d, fmt.Errorf("make root disk: %w", err)
+		return d, fmt.Errorf("create root disk: %w", err)
 	}
 	for i := 1; i <= dataDisks; i++ {
 		path := filepath.Join(dir, fmt.Sprintf("%s-data%d.img", n.Name(), i))
 		if err := os.RemoveAll(path); err != nil {
-			return d, fmt.Errorf("make data disk: %w", err)
+			return d, fmt.Errorf("create data disk: %w", err)
 		}
 		f, err := os.Create(path)
 		if err != nil {
-			return d, fmt.Errorf("make data disk: %w", err)
+			return d, fmt.Errorf("create data disk: %w", err)
 		}
 		defer f.Close()
 		if err := f.Truncate(dataDiskSize); err != nil {
-			return d, fmt.Errorf("make data disk: %w", err)
+			return d, fmt.Errorf("create data disk: %w", err)
 		}
 		d.data = append(d.data, path)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// qmp speaks QEMU's machine protocol over its standard input and output.
+// qmp is a client for the QEMU Machine Protocol on QEMU's standard input and output.
 type qmp struct {
 	mu  sync.Mutex
 	out io.Writer
@@ -29,7 +29,7 @@ func newQMP(out io.Writer, in io.Reader) *qmp {
 	return q
 }
 
-// read passes answers on and drops the greeting and events.
+// read forwards responses and drops the greeting and events.
 func (q *qmp) read(in io.Reader) {
 	defer close(q.in)
 	lines := bufio.NewScanner(in)
@@ -42,7 +42,7 @@ func (q *qmp) read(in io.Reader) {
 	}
 }
 
-// call runs one command and decodes its answer, where one is wanted.
+// call runs a command and decodes its response into into, unless that is nil.
 func (q *qmp) call(ctx context.Context, command string, arguments map[string]any, into any) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -59,20 +59,20 @@ func (q *qmp) call(ctx context.Context, command string, arguments map[string]any
 	case m, ok := <-q.in:
 		switch {
 		case !ok:
-			return fmt.Errorf("qemu command %s: QEMU has ended", command)
+			return fmt.Errorf("qemu command %s: QEMU has exited", command)
 		case m.Error != nil:
 			return fmt.Errorf("qemu command %s: %s", command, m.Error.Desc)
 		case into == nil:
 			return nil
 		}
 		if err := json.Unmarshal(m.Return, into); err != nil {
-			return fmt.Errorf("qemu command %s: decode answer: %w", command, err)
+			return fmt.Errorf("qemu command %s: decode response: %w", command, err)
 		}
 		return nil
 	}
 }
 
-// saveState stops the machine and writes its memory and devices to a file.
+// saveState pauses the VM and writes its memory and device state to a file.
 func (q *qmp) saveState(ctx context.Context, path string) error {
 	steps := []struct {
 		command   string
@@ -89,13 +89,13 @@ func (q *qmp) saveState(ctx context.Context, path string) error {
 	}
 	return q.until(ctx, "query-migrate", func(status string) (bool, error) {
 		if status == "failed" || status == "cancelled" {
-			return false, errors.New("saving the machine's state has " + status)
+			return false, errors.New("saving the VM's state ended with status " + status)
 		}
 		return status == "completed", nil
 	})
 }
 
-// resume waits for the incoming state and lets the machine run.
+// resume waits until the incoming state is loaded and resumes the VM.
 func (q *qmp) resume(ctx context.Context) error {
 	err := q.until(ctx, "query-status", func(status string) (bool, error) {
 		return status != "inmigrate", nil
@@ -110,11 +110,11 @@ func (q *qmp) until(ctx context.Context, query string, done func(status string) 
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		var answer struct{ Status string }
-		if err := q.call(ctx, query, nil, &answer); err != nil {
+		var response struct{ Status string }
+		if err := q.call(ctx, query, nil, &response); err != nil {
 			return err
 		}
-		if ok, err := done(answer.Status); ok || err != nil {
+		if ok, err := done(response.Status); ok || err != nil {
 			return err
 		}
 		select {

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// DefaultNodes is how many machines a lab runs where nobody asks for more, MaxNodes how
-// many it can run.
+// DefaultNodes is the default number of VMs in a lab, and MaxNodes is the maximum.
 const (
 	DefaultNodes = 3
 	MaxNodes     = 4
@@ -21,7 +20,7 @@ const (
 	rootFilesystem   = "ext4"
 )
 
-// packages is what a machine has beyond a minimal Debian.
+// packages lists the packages that are installed in addition to a minimal Debian.
 var packages = []string{
 	"linux-image-cloud-amd64",
 	"bcache-tools", "cryptsetup-bin", "dmsetup", "drbd-utils", "e2fsprogs",
@@ -30,17 +29,16 @@ var packages = []string{
 	"socat", "thin-provisioning-tools", "udev", "util-linux", "xfsprogs", "zfsutils-linux", "zstd",
 }
 
-// bootModules is what the root file system and the network are reached with.
+// bootModules lists the modules that are needed for the root file system and the network.
 var bootModules = []string{"virtio_pci", "virtio_blk", "virtio_net", "virtio-rng", "ext4"}
 
-// kernelArguments leave out what takes seconds of an emulated boot and finds
-// nothing in a throw-away machine.
+// kernelArguments disables checks that take seconds in an emulated boot and are useless in a disposable VM.
 var kernelArguments = strings.Join([]string{
 	"console=ttyS0", "quiet", "panic=-1", "cryptomgr.notests", "mitigations=off",
 	"random.trust_cpu=on", "net.ifnames=0", "no_timer_check", "tsc=reliable",
 }, " ")
 
-// sources are the package archives; zfsutils-linux is in contrib.
+// sources returns the APT sources. zfsutils-linux is in contrib.
 func sources(mirror string) []string {
 	return []string{
 		"deb " + mirror + "/debian " + suite + " main contrib",
@@ -49,17 +47,17 @@ func sources(mirror string) []string {
 	}
 }
 
-// leftOut keeps the image small.
-var leftOut = []string{"/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*"}
+// excludedPaths are not installed, to keep the image small.
+var excludedPaths = []string{"/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*"}
 
 //go:embed init.sh
 var initScript []byte
 
-// imageRecipe is everything that decides the content of the image.
+// imageRecipe returns all inputs that determine the content of the image.
 func imageRecipe(mirror string) []string {
 	parts := []string{"image v1", imageSize, rootFilesystem}
 	parts = append(parts, sources(mirror)...)
 	parts = append(parts, packages...)
 	parts = append(parts, bootModules...)
-	return append(parts, leftOut...)
+	return append(parts, excludedPaths...)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestKeyTellsListsApart(t *testing.T) {
+func TestKeyDistinguishesLists(t *testing.T) {
 	same := keyOf("a", "bc")
 	if keyOf("a", "bc") != same {
 		t.Error("the key of equal lists differs")
@@ -51,7 +51,7 @@ func TestModulesKeyFollowsNamesAndContents(t *testing.T) {
 		seen[k] = step.name
 	}
 	if _, err := modulesKey(filepath.Join(dir, "missing")); err == nil {
-		t.Error("a missing folder has a key")
+		t.Error("a missing directory is accepted")
 	}
 }
 
@@ -74,7 +74,7 @@ func TestLoadOrder(t *testing.T) {
 		t.Error(diff)
 	}
 	if _, err := loadOrder(dir, []string{"nonsense"}); err == nil || !strings.Contains(err.Error(), "nonsense") {
-		t.Errorf("a module nobody has: error is %v", err)
+		t.Errorf("unknown module: got error %v", err)
 	}
 }
 
@@ -83,7 +83,8 @@ func TestCpioIsAligned(t *testing.T) {
 	writeCpio(&archive, "init", cpioFile|0o755, []byte("hello"))
 	second := archive.Len()
 	writeCpio(&archive, "TRAILER!!!", 0, nil)
-	// Header (110), name and its zero byte up to 116, five bytes of data up to 124.
+	// The header has 110 bytes, the NUL-terminated name is padded to offset 116, and the five data bytes to
+	// 124.
 	if second != 124 || archive.Len()%4 != 0 {
 		t.Errorf("second entry begins at %d, archive has %d bytes", second, archive.Len())
 	}

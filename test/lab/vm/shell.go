@@ -14,18 +14,17 @@ import (
 	"github.com/holdfast-storage/holdfast/test/lab/wire"
 )
 
-// Attach gives a lab that another process runs, for shells only.
+// Attach returns a handle for a lab that another process runs. It can only be used to open shells.
 func Attach(c Config) (*Lab, error) {
 	l := &Lab{config: c, log: c.Log, ns: namespaceOf(c)}
 	if !l.ns.exists() {
-		return nil, fmt.Errorf("the lab that uses %s has no machines yet; try again in a moment", c.CacheDir)
+		return nil, fmt.Errorf("the lab that uses %s has not started its VMs yet; try again in a moment", c.CacheDir)
 	}
 	l.addMachines()
 	return l, nil
 }
 
-// Terminal connects this process's terminal with an interactive shell in the
-// machine, until the shell ends.
+// Terminal connects this process's terminal to an interactive shell in the VM until the shell exits.
 func (n *Node) Terminal(ctx context.Context, in, out *os.File) error {
 	query := url.Values{}
 	if cols, rows, err := term.GetSize(int(out.Fd())); err == nil {
@@ -36,7 +35,7 @@ func (n *Node) Terminal(ctx context.Context, in, out *os.File) error {
 		return fmt.Errorf("%s: open a shell: %w", n.Name(), err)
 	}
 	defer stream.Close()
-	// An upgraded connection no longer listens to the request's context.
+	// An upgraded connection ignores the request's context.
 	defer context.AfterFunc(ctx, func() { stream.Close() })()
 	if term.IsTerminal(int(in.Fd())) {
 		old, err := term.MakeRaw(int(in.Fd()))
@@ -45,7 +44,7 @@ func (n *Node) Terminal(ctx context.Context, in, out *os.File) error {
 		}
 		defer func() { _ = term.Restore(int(in.Fd()), old) }()
 	}
-	// Left behind when the shell ends first: a read of a terminal cannot be ended.
+	// This goroutine leaks if the shell exits first, because a terminal read cannot be canceled.
 	go func() { _, _ = io.Copy(stream, in) }()
 	if _, err := io.Copy(out, stream); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%s: the connection to the shell broke: %w", n.Name(), err)
@@ -57,7 +56,7 @@ func (n *Node) openShell(ctx context.Context, query url.Values) (io.ReadWriteClo
 	address := fmt.Sprintf("http://%s%s?%s", agentAddress(n.index), wire.PathShell, query.Encode())
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return nil, fmt.Errorf("make request: %w", err)
+		return nil, fmt.Errorf("create request: %w", err)
 	}
 	req.Header.Set("Connection", "Upgrade")
 	req.Header.Set("Upgrade", wire.ShellProtocol)
@@ -68,7 +67,7 @@ func (n *Node) openShell(ctx context.Context, query url.Values) (io.ReadWriteClo
 	stream, ok := res.Body.(io.ReadWriteCloser)
 	if res.StatusCode != http.StatusSwitchingProtocols || !ok {
 		res.Body.Close()
-		return nil, fmt.Errorf("the agent answered %s", res.Status)
+		return nil, fmt.Errorf("the agent responded with %s", res.Status)
 	}
 	return stream, nil
 }

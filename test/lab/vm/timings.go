@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// timings keeps how long the lab's own steps took, in the order of their first
-// appearance.
+// timings records the durations of the lab's setup steps, in order of first occurrence.
 type timings struct {
 	mu    sync.Mutex
 	names []string
@@ -27,7 +26,7 @@ func (t *timings) add(name string, d time.Duration) {
 	t.taken[name] = append(t.taken[name], d)
 }
 
-// Timings is a table of the lab's own steps: how often, shortest, longest.
+// Timings returns a table of the lab's setup steps with their count and their shortest and longest duration.
 func (l *Lab) Timings() string {
 	l.timings.mu.Lock()
 	defer l.timings.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// stateKeyFor names the warm state after all that it depends on.
+// stateKeyFor returns the cache key of the saved VM state, a hash of everything that the state depends on.
 func (l *Lab) stateKeyFor(ctx context.Context, initrdKey string) (string, error) {
 	version, err := run(ctx, "qemu-system-x86_64", "--version")
 	if err != nil {
@@ -27,7 +27,7 @@ func (l *Lab) stateKeyFor(ctx context.Context, initrdKey string) (string, error)
 	return keyOf("state v2", initrdKey, version, cpu, modules, shape), nil
 }
 
-// hostCPU identifies the processor, which a KVM guest has seen.
+// hostCPU returns a hash of the host's CPU model and flags, which a saved KVM guest depends on.
 func hostCPU() (string, error) {
 	info, err := os.ReadFile("/proc/cpuinfo")
 	if err != nil {
@@ -51,50 +51,49 @@ func (l *Lab) warmDir() string          { return filepath.Join(l.config.CacheDir
 func (l *Lab) warmState(n *Node) string { return filepath.Join(l.warmDir(), n.Name()+".state") }
 func (l *Lab) warmRoot(n *Node) string  { return filepath.Join(l.warmDir(), n.Name()+"-root.qcow2") }
 
-// ensureWarm boots the machines cold and saves their state, where the cache has
-// none for this recipe.
+// ensureWarm boots the VMs and saves their state, unless the cache already has it.
 func (l *Lab) ensureWarm(ctx context.Context) error {
 	if _, err := os.Stat(l.warmDir()); err == nil {
 		return nil
 	}
 	tmp := l.warmDir() + ".tmp"
 	if err := os.RemoveAll(tmp); err != nil {
-		return fmt.Errorf("make warm folder: %w", err)
+		return fmt.Errorf("create state directory: %w", err)
 	}
 	if err := os.Mkdir(tmp, 0o755); err != nil {
-		return fmt.Errorf("make warm folder: %w", err)
+		return fmt.Errorf("create state directory: %w", err)
 	}
-	l.log.Info("booting the machines to save their warm state")
-	begin := time.Now()
+	l.log.Info("booting the VMs to save their state")
+	start := time.Now()
 	err := l.Each(ctx, func(ctx context.Context, n *Node) error {
 		var err error
-		if n.disks, err = n.makeDisks(ctx, tmp, l.image.base(), "raw"); err != nil {
+		if n.disks, err = n.createDisks(ctx, tmp, l.image.base(), "raw"); err != nil {
 			return fmt.Errorf("%s: %w", n.Name(), err)
 		}
 		return n.PowerOn(ctx)
 	})
 	if err != nil {
-		return fmt.Errorf("boot the machines: %w", err)
+		return fmt.Errorf("boot the VMs: %w", err)
 	}
-	l.timings.add("cold boot of all machines", time.Since(begin))
+	l.timings.add("cold boot of all VMs", time.Since(start))
 	if err := l.Each(ctx, l.loadModules); err != nil {
 		return err
 	}
 	if err := l.Each(ctx, func(ctx context.Context, n *Node) error { return n.save(ctx, tmp) }); err != nil {
-		return fmt.Errorf("save the machines' state: %w", err)
+		return fmt.Errorf("save the state of the VMs: %w", err)
 	}
 	l.PowerOffAll()
 	if err := removeDataDisks(tmp); err != nil {
 		return err
 	}
 	if err := os.Rename(tmp, l.warmDir()); err != nil {
-		return fmt.Errorf("put warm state in place: %w", err)
+		return fmt.Errorf("move the saved state into the cache: %w", err)
 	}
 	return nil
 }
 
 func (n *Node) save(ctx context.Context, dir string) error {
-	// Pages of the cache need not be saved; the disk has them.
+	// Dropping the page cache makes the saved state smaller.
 	if _, err := n.Shell(ctx, "sync; echo 3 >/proc/sys/vm/drop_caches"); err != nil {
 		return err
 	}
@@ -104,7 +103,7 @@ func (n *Node) save(ctx context.Context, dir string) error {
 	return nil
 }
 
-// removeDataDisks: nothing was written to them, every run makes its own.
+// removeDataDisks deletes the data disks in dir. They are still empty, and every run creates its own.
 func removeDataDisks(dir string) error {
 	files, err := filepath.Glob(filepath.Join(dir, "*.img"))
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package paper is a storage provider of a test: a volume is a note of its size.
+// Package paper is a minimal storage provider for a test. A volume is a text file that records its size.
 package paper
 
 import (
@@ -16,13 +16,13 @@ const ending = ".paper"
 // Provider drives PAPER pools, which are directories.
 type Provider struct{}
 
-// New makes the provider.
+// New creates the provider.
 func New() provider.Provider { return Provider{} }
 
 // Kinds lists PAPER.
 func (Provider) Kinds() []provider.Kind { return []provider.Kind{{Kind: "PAPER"}} }
 
-// Scan reads the notes.
+// Scan reads the volume files.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
 	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
 	for _, p := range pools {
@@ -47,19 +47,19 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 	return obs, nil
 }
 
-// Plan writes the note.
+// Plan writes the volume file.
 func (Provider) Plan(pool provider.Pool, _ provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	if have != nil && have.SizeKiB >= want.SizeKiB {
 		return nil, nil
 	}
 	note := hostio.File{Path: path.Join(pool.Backing, want.Name+ending), Data: fmt.Appendln(nil, want.UUID, want.SizeKiB), Mode: 0o600}
-	return []provider.Step{{Write: &note, Why: "write the note", Effect: provider.EffectCreate}}, nil
+	return []provider.Step{{Write: &note, Why: "write the volume file", Effect: provider.EffectCreate}}, nil
 }
 
-// PlanDelete removes the note.
+// PlanDelete removes the volume file.
 func (Provider) PlanDelete(_ provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	if have == nil || have.UUID != want.UUID {
 		return nil, nil
 	}
-	return []provider.Step{{Remove: have.Path, Why: "remove the note", Effect: provider.EffectDestroy, Destructive: true}}, nil
+	return []provider.Step{{Remove: have.Path, Why: "remove the volume file", Effect: provider.EffectDestroy, Destructive: true}}, nil
 }

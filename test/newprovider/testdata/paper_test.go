@@ -1,5 +1,4 @@
-// Package newprovider is what runs in place of the test beside this folder, where the provider
-// has been added.
+// Package newprovider replaces the test in the parent directory once the provider has been added.
 package newprovider
 
 import (

@@ -1,5 +1,5 @@
-// This module only pins the S3 server that the tests of backups run against. It is apart from
-// the product's, so that nothing of it is ever linked there.
+// This module only pins the S3 server that the backup tests run against. It is separate from the main
+// module, so that none of its code is linked into Holdfast.
 module github.com/holdfast-storage/holdfast/test/s3/server
 
 go 1.26.0

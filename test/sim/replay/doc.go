@@ -1,5 +1,5 @@
-// Package replay runs the simulation so that its seed decides everything: as a
-// WebAssembly program with one thread, where the order of goroutines and of maps
-// comes from the seed, too. What fails once fails again. It is left out under the
-// race detector, which has nothing to see in one thread; test/sim itself runs there.
+// Package replay runs the simulation deterministically, so that a failure can always be reproduced from its
+// seed. It compiles test/sim to single-threaded WebAssembly, where the seed also determines goroutine
+// scheduling and map iteration order. The package is excluded under the race detector, which cannot find
+// anything in a single thread; test/sim itself runs there.
 package replay

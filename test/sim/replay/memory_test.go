@@ -7,22 +7,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// memory is an instance's memory: address space that is taken at once, so that it need
-// not be copied when it grows, and filled by the system where it is touched.
+// memory is the linear memory of an instance. Its address space is reserved up front, so growing it needs no
+// copy, and the kernel allocates pages when they are touched.
 type memory struct{ all []byte }
 
-// most is more than any run needs.
-const most = 1 << 30
+// maxMemory is more than any run needs.
+const maxMemory = 1 << 30
 
 func reserve(_, max uint64) experimental.LinearMemory {
-	all, err := unix.Mmap(-1, 0, int(min(max, most)), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
+	all, err := unix.Mmap(-1, 0, int(min(max, maxMemory)), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {
-		panic("reserve memory for an instance: " + err.Error())
+		panic("cannot reserve memory for an instance: " + err.Error())
 	}
 	return &memory{all}
 }
 
-// Reallocate gives more of what is reserved.
+// Reallocate returns the first size bytes of the reservation, or nil if it is too small.
 func (m *memory) Reallocate(size uint64) []byte {
 	if size > uint64(len(m.all)) {
 		return nil
@@ -30,5 +30,5 @@ func (m *memory) Reallocate(size uint64) []byte {
 	return m.all[:size:size]
 }
 
-// Free gives all of it back.
+// Free releases the reservation.
 func (m *memory) Free() { _ = unix.Munmap(m.all) }

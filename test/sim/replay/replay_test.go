@@ -16,21 +16,21 @@ import (
 )
 
 var (
-	runs       = flag.Int("runs", 300, "how many runs")
+	runs       = flag.Int("runs", 300, "number of runs")
 	seed       = flag.Uint64("seed", 1, "seed of the first run")
-	chance     = flag.Uint64("chance", 0, "another order of what happens at the same time")
-	every      = flag.Uint64("every", 1, "run only each n-th seed; with 2, replicated worlds or the others alone")
-	replicated = flag.Bool("replicated", true, "let every second seed have DRBD, every sixth LUKS below it")
-	logged     = flag.Bool("log", false, "print what controller and satellites log")
-	failures   = flag.Int("failures", 3, "after how many failures to stop")
+	chance     = flag.Uint64("chance", 0, "selects a different interleaving of concurrent events")
+	every      = flag.Uint64("every", 1, "run only every n-th seed; 2 selects only the replicated or only the unreplicated seeds")
+	replicated = flag.Bool("replicated", true, "use DRBD for every second seed, and LUKS below it for every sixth")
+	printLogs  = flag.Bool("log", false, "print the controller and satellite logs")
+	failures   = flag.Int("failures", 3, "stop after this many failures")
 )
 
-// world starts a run from nothing.
-func (p *program) world(t *testing.T, seed uint64) (result, error) {
+// runSeed runs one seed in a fresh instance.
+func (p *simModule) runSeed(t *testing.T, seed uint64) (result, error) {
 	t.Helper()
 	r, text, err := p.run(context.Background(), seed+*chance<<32, "-runs=1", fmt.Sprintf("-seed=%d", seed),
-		fmt.Sprintf("-replicated=%t", *replicated), fmt.Sprintf("-log=%t", *logged))
-	if *logged {
+		fmt.Sprintf("-replicated=%t", *replicated), fmt.Sprintf("-log=%t", *printLogs))
+	if *printLogs {
 		fmt.Print(text)
 	}
 	if err != nil {
@@ -39,7 +39,7 @@ func (p *program) world(t *testing.T, seed uint64) (result, error) {
 	return r, nil
 }
 
-// TestSeeds runs seeds until one of them finds something that must not be.
+// TestSeeds runs the simulation for a range of seeds and stops early after too many failures.
 func TestSeeds(t *testing.T) {
 	p := load(t)
 	n := *runs
@@ -60,11 +60,11 @@ func TestSeeds(t *testing.T) {
 					return
 				}
 				s := *seed + uint64(i)**every
-				r, err := p.world(t, s)
-				if err != nil || len(r.Stories) > 0 {
+				r, err := p.runSeed(t, s)
+				if err != nil || len(r.Reports) > 0 {
 					failed.Add(1)
-					t.Errorf("seed %d: %v\n%s\n\nthe same once more:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
-						s, err, strings.Join(r.Stories, "\n"), s, *chance, *replicated)
+					t.Errorf("seed %d: %v\n%s\n\nto reproduce:\n  make sim SEED=%d RUNS=1 CHANCE=%d REPLICATED=%t",
+						s, err, strings.Join(r.Reports, "\n"), s, *chance, *replicated)
 				}
 				mu.Lock()
 				for k, v := range r.Totals {
@@ -75,43 +75,44 @@ func TestSeeds(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	t.Log(show(totals))
+	t.Log(formatTotals(totals))
 }
 
-// TestOneWorldTwice relies on it that a failure can be looked at again.
-func TestOneWorldTwice(t *testing.T) {
+// TestSeedIsDeterministic checks that the same seed produces the same run, which reproducing a failure
+// depends on.
+func TestSeedIsDeterministic(t *testing.T) {
 	p := load(t)
 	for s := *seed; s < *seed+6; s++ {
-		a, err := p.world(t, s)
+		a, err := p.runSeed(t, s)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := p.world(t, s)
+		b, err := p.runSeed(t, s)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if a.Digest != b.Digest || a.Digest == "" {
-			t.Errorf("seed %d went two ways: %q and %q", s, a.Digest, b.Digest)
+			t.Errorf("seed %d produced different digests: %q and %q", s, a.Digest, b.Digest)
 		}
 	}
 }
 
-func show(totals map[string]int64) string {
-	var words []string
+func formatTotals(totals map[string]int64) string {
+	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(totals)) {
-		words = append(words, fmt.Sprintf("%s %d", k, totals[k]))
+		parts = append(parts, fmt.Sprintf("%s %d", k, totals[k]))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }
 
 var once struct {
 	sync.Once
-	p   *program
+	p   *simModule
 	err error
 }
 
-// load builds the program once.
-func load(t *testing.T) *program {
+// load builds the simulation module once.
+func load(t *testing.T) *simModule {
 	t.Helper()
 	once.Do(func() { once.p, once.err = build(context.Background(), t.TempDir()) })
 	if once.err != nil {

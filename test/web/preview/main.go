@@ -1,5 +1,6 @@
-// Command look serves the web pages of a simulated cluster with troubles, with templates and
-// style read from the folder internal/controller/api/webui/view each time: change a file, load the page again.
+// Command preview serves the web UI of a simulated cluster with failures. It reads the templates and the
+// style sheet from internal/controller/api/webui/view on each request, so a change is visible after reloading
+// the page.
 package main
 
 import (
@@ -15,32 +16,32 @@ import (
 	"github.com/holdfast-storage/holdfast/test/web/fixture"
 )
 
-// program stands in for a test.
-type program struct{}
+// fatalTB implements cluster.TB outside of a test.
+type fatalTB struct{}
 
-func (program) Helper()                           {}
-func (program) Fatalf(format string, args ...any) { log.Fatalf(format, args...) }
+func (fatalTB) Helper()                           {}
+func (fatalTB) Fatalf(format string, args ...any) { log.Fatalf(format, args...) }
 
 func main() {
-	listen := flag.String("listen", "127.0.0.1:3371", "address of the pages")
-	files := flag.String("files", "internal/controller/api/webui/view", "folder with the templates and the style")
-	empty := flag.Bool("empty", false, "a cluster without nodes")
-	many := flag.Int("many", 0, "number of further volumes")
+	listen := flag.String("listen", "127.0.0.1:3371", "listen address")
+	files := flag.String("files", "internal/controller/api/webui/view", "directory with the templates and static files")
+	empty := flag.Bool("empty", false, "start a cluster without nodes")
+	many := flag.Int("many", 0, "number of additional volumes")
 	flag.Parse()
-	var pages http.Handler
-	started := func(c *ctrlserver.Controller) { pages = fixture.Fresh(c, os.DirFS(*files)) }
+	var site http.Handler
+	started := func(c *ctrlserver.Controller) { site = fixture.ReloadingSite(c, os.DirFS(*files)) }
 	if *empty {
-		fixture.Start(program{}, started)
+		fixture.Start(fatalTB{}, started)
 	} else {
-		trouble(fixture.Start(program{}, started, "alpha", "bravo", "charlie", "delta", "echo"), *many)
+		populate(fixture.Start(fatalTB{}, started, "alpha", "bravo", "charlie", "delta", "echo"), *many)
 	}
 	fmt.Printf("http://%s/\n", *listen)
-	srv := &http.Server{Addr: *listen, Handler: pages, ReadHeaderTimeout: 5 * time.Second}
+	srv := &http.Server{Addr: *listen, Handler: site, ReadHeaderTimeout: 5 * time.Second}
 	log.Fatal(srv.ListenAndServe())
 }
 
-// trouble has a volume that is split, and a node that is away.
-func trouble(s *fixture.Scene, many int) {
+// populate creates sample objects, including a volume with a split brain and an offline node.
+func populate(s *fixture.Fixture, many int) {
 	s.Group("safe", 3)
 	s.Group("pair", 2)
 	s.Group("scratch", 1)
@@ -51,12 +52,12 @@ func trouble(s *fixture.Scene, many int) {
 		s.Spawn("pair", 1<<20, fmt.Sprintf("vm-%d-disk-0", 200+i))
 	}
 	s.Remote()
-	two := int32(2)
-	s.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "nightly", FullCron: "0 2 * * *", IncCron: "0 */6 * * *", KeepRemote: &two})
+	keep := int32(2)
+	s.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "nightly", FullCron: "0 2 * * *", IncCron: "0 */6 * * *", KeepRemote: &keep})
 	s.Must("PUT", "/v1/remotes/offsite/backups/schedule/nightly/enable", v1.BackupSchedule{RscName: "db-01"})
 	s.Must("POST", "/v1/remotes/offsite/backups", v1.BackupCreate{RscName: "db-01"})
 	s.Must("POST", "/v1/resource-definitions/mail/snapshots", v1.Snapshot{Name: "before-upgrade"})
-	on := s.Nodes("vm-103-disk-0")
-	s.Split("vm-103-disk-0", on[0], on[1])
+	nodes := s.Nodes("vm-103-disk-0")
+	s.SplitBrain("vm-103-disk-0", nodes[0], nodes[1])
 	s.Node("echo").Stop()
 }

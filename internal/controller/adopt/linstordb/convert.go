@@ -15,29 +15,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Converted is a database of LINSTOR as Holdfast has it.
+// Converted is a LINSTOR database converted to Holdfast's format.
 type Converted struct {
 	switchover.Cluster
 	version string
-	// Document is what dbtool imports.
+	// Document is the export document that dbadmin imports.
 	Document bytes.Buffer
 }
 
-func (t *Converted) summary() string {
-	w := t.World
+func (conv *Converted) summary() string {
+	w := conv.World
 	return fmt.Sprintf("LINSTOR %s has %d nodes, %d storage pools, %d resource groups, %d resource definitions, %d resources, %d snapshots, %d remotes, %d schedules",
-		t.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(), w.Snapshots.Len(), w.Remotes.Len(), w.Schedules.Len())
+		conv.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(), w.Snapshots.Len(), w.Remotes.Len(), w.Schedules.Len())
 }
 
-// Print prints the numbers of objects, and what is not taken over.
-func (t *Converted) Print(out io.Writer) {
-	fmt.Fprintln(out, t.summary())
-	for _, f := range t.Findings {
+// Print prints the object counts and the findings.
+func (conv *Converted) Print(out io.Writer) {
+	fmt.Fprintln(out, conv.summary())
+	for _, f := range conv.Findings {
 		fmt.Fprintf(out, "note: %s\n", f)
 	}
 }
 
-// IsExport tells LINSTOR's JSON and H2's SQL from Holdfast's exports by their beginning.
+// IsExport reports whether content starts like a LINSTOR JSON export or an H2 SQL script, as opposed to a
+// Holdfast export.
 func IsExport(content []byte) bool {
 	head := content[:min(len(content), 4096)]
 	return bytes.Contains(head, []byte(`"linstor_version"`)) || !isJSON(head) && bytes.Contains(head, []byte("CREATE "))
@@ -45,8 +46,8 @@ func IsExport(content []byte) bool {
 
 func isJSON(content []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) }
 
-// Convert reads LINSTOR's JSON or H2's SQL. With the master passphrase encrypted volumes are unlocked
-// in the world; the document does not depend on it.
+// Convert converts a LINSTOR JSON export or an H2 SQL script. If the master passphrase is given, encrypted
+// volumes are unlocked in the returned World. The document does not depend on the passphrase.
 func Convert(content []byte, passphrase string) (_ *Converted, err error) {
 	var dump *adopt.Dump
 	if isJSON(content) {
@@ -57,9 +58,9 @@ func Convert(content []byte, passphrase string) (_ *Converted, err error) {
 	if err != nil {
 		return nil, err
 	}
-	t, exported := &Converted{version: dump.Version}, time.UnixMilli(dump.Exported)
+	conv, exported := &Converted{version: dump.Version}, time.UnixMilli(dump.Exported)
 	tx := model.NewWorld().Begin(model.Env{Now: exported, NewUUID: uuid.NewString, Actor: "import"})
-	if t.Findings, err = adopt.Convert(dump, tx); err != nil {
+	if conv.Findings, err = adopt.Convert(dump, tx); err != nil {
 		return nil, err
 	}
 	changes, err := tx.Changes()
@@ -71,12 +72,12 @@ func Convert(content []byte, passphrase string) (_ *Converted, err error) {
 		records = append(records, store.Record{Kind: c.Kind, Key: c.Key, Data: c.Data})
 	}
 	if r := tx.Crypt(); r != nil && passphrase != "" {
-		key, err := masterKey(*r, passphrase)
+		key, err := unlockMasterKey(*r, passphrase)
 		if err != nil {
 			return nil, err
 		}
 		tx.Unlock(key, *r)
 	}
-	t.World = tx.Commit(1)
-	return t, dbadmin.Write(&t.Document, store.Snapshot{Rev: 1, Records: records}, exported)
+	conv.World = tx.Commit(1)
+	return conv, dbadmin.Write(&conv.Document, store.Snapshot{Rev: 1, Records: records}, exported)
 }

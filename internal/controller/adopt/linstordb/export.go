@@ -21,24 +21,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Write writes a world in the form of an export that LINSTOR has made.
-func Write(w *model.World, export, passphrase string, out io.Writer) ([]adopt.Finding, error) {
-	was, err := os.Open(export)
+// Write writes w in LINSTOR's export format, using the file at originalPath, which LINSTOR exported, as the
+// template.
+func Write(w *model.World, originalPath, passphrase string, out io.Writer) ([]adopt.Finding, error) {
+	original, err := os.Open(originalPath)
 	if err != nil {
-		return nil, fmt.Errorf("open LINSTOR's export: %w", err)
+		return nil, fmt.Errorf("cannot open the LINSTOR export: %w", err)
 	}
-	defer was.Close() // it was only read
+	defer original.Close() // read-only
 	env := adopt.Env{Now: time.Now(), NewUUID: uuid.NewString}
-	if env.Crypt, err = forLinstor(w, passphrase); err != nil {
+	if env.Crypt, err = linstorKeyRecord(w, passphrase); err != nil {
 		return nil, err
 	}
-	return adopt.GiveBack(w, was, env, out)
+	return adopt.Export(w, original, env, out)
 }
 
-// LoadWorld reads a database as a whole. One that cannot be read completely is given to nobody.
-func LoadWorld(ctx context.Context, place dbadmin.Place, notes io.Writer) (*model.World, error) {
+// LoadWorld loads an entire database. It returns an error if any record cannot be read.
+func LoadWorld(ctx context.Context, db dbadmin.Database, notes io.Writer) (*model.World, error) {
 	var text bytes.Buffer
-	report, err := place.Export(ctx, &text)
+	report, err := db.Export(ctx, &text)
 	if err != nil {
 		return nil, err
 	}
@@ -57,8 +58,8 @@ func LoadWorld(ctx context.Context, place dbadmin.Place, notes io.Writer) (*mode
 		}
 	})
 	var bad []string
-	for _, p := range report.Unsolved {
-		// What concerns the whole, such as its age, is for whoever gives the order to judge.
+	for _, p := range report.Unresolved {
+		// Problems of the database as a whole, such as its age, are left for the operator to assess.
 		if p.Kind == "" {
 			fmt.Fprintf(notes, "note: %s\n", p)
 			continue
@@ -69,14 +70,15 @@ func LoadWorld(ctx context.Context, place dbadmin.Place, notes io.Writer) (*mode
 		bad = append(bad, b.Kind+" "+b.Key+": "+b.Reason)
 	}
 	if len(bad) > 0 {
-		return nil, apierror.New(v1.FailInvalidDbExportFile, "The database is not whole; nothing was written.").Because("%s", strings.Join(bad, "; ")).
-			Fix("See 'holdfast-controller db check'.")
+		return nil, apierror.New(v1.FailInvalidDbExportFile, "The database is damaged; nothing was written.").Because("%s", strings.Join(bad, "; ")).
+			Fix("Run 'holdfast-controller db check'.")
 	}
 	return l.World, nil
 }
 
-// forLinstor is the master key as LINSTOR keeps it; nil where that cannot be told.
-func forLinstor(w *model.World, passphrase string) (*masterkey.Record, error) {
+// linstorKeyRecord returns the master key wrapped in LINSTOR's format. It returns nil if there is no master
+// key, or if rewrapping needs a passphrase and none is given.
+func linstorKeyRecord(w *model.World, passphrase string) (*masterkey.Record, error) {
 	r := w.Crypt()
 	if r == nil || r.Derivation == "" {
 		return r, nil
@@ -84,7 +86,7 @@ func forLinstor(w *model.World, passphrase string) (*masterkey.Record, error) {
 	if passphrase == "" {
 		return nil, nil
 	}
-	key, err := masterKey(*r, passphrase)
+	key, err := unlockMasterKey(*r, passphrase)
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +94,10 @@ func forLinstor(w *model.World, passphrase string) (*masterkey.Record, error) {
 	return &out, err
 }
 
-func masterKey(r masterkey.Record, passphrase string) (masterkey.Key, error) {
+func unlockMasterKey(r masterkey.Record, passphrase string) (masterkey.Key, error) {
 	key, err := masterkey.Unlock(r, passphrase)
 	if err != nil {
-		return key, apierror.New(v1.FailInvalidCryptPassphrase, "The master key cannot be opened; nothing was written.").Because("%v", err).
+		return key, apierror.New(v1.FailInvalidCryptPassphrase, "The master key cannot be unlocked; nothing was written.").Because("%v", err).
 			Fix("Correct the master passphrase in MASTER_PASSPHRASE.").Wrap(err)
 	}
 	return key, nil

@@ -16,26 +16,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// ToolName is the name of upstream's program for exports; a link of that name does the same.
+// ToolName is the name of LINSTOR's export tool. A link with this name to holdfast-controller provides the
+// same commands.
 const ToolName = "linstor-database"
 
-// linstorHome is where LINSTOR's packages have its programs and libraries.
+// linstorHome is the directory in which LINSTOR's packages install its binaries and libraries.
 const linstorHome = "/usr/share/linstor-server"
 
-// A file of the database H2 is named with h2Suffix and begins with h2Magic.
+// An H2 database file has the suffix h2Suffix and starts with h2Magic.
 const (
 	h2Suffix = ".mv.db"
 	h2Magic  = "H:2,"
 )
 
-// Read converts a file with LINSTOR's database; without a file LINSTOR's own program reads
-// its database, of whichever kind that is.
+// Read converts the LINSTOR database in file. If file is empty, it exports the database with LINSTOR's own
+// tool, which supports every backend.
 func Read(ctx context.Context, file, passphrase string) (_ *Converted, err error) {
 	var content []byte
 	if file == "" {
 		content, err = exportLinstor(ctx)
 	} else if content, err = os.ReadFile(file); err != nil {
-		return nil, unreadable(err)
+		return nil, unreadableError(err)
 	}
 	if bytes.HasPrefix(content, []byte(h2Magic)) {
 		content, err = h2Script(ctx, content)
@@ -46,52 +47,52 @@ func Read(ctx context.Context, file, passphrase string) (_ *Converted, err error
 	return Convert(content, passphrase)
 }
 
-func unreadable(cause error) error {
-	return apierror.New(v1.FailInvalidDbExportFile, "LINSTOR's database cannot be read.").Because("%v", cause).
-		Fix("Run this as root on the host of LINSTOR's controller, or name a file that 'linstor-database export-db FILE' has written there.")
+func unreadableError(cause error) error {
+	return apierror.New(v1.FailInvalidDbExportFile, "The LINSTOR database cannot be read.").Because("%v", cause).
+		Fix("Run this command as root on the LINSTOR controller host, or specify a file that 'linstor-database export-db FILE' wrote there.")
 }
 
-// linstorDatabase runs LINSTOR's program for exports and imports.
-func linstorDatabase(ctx context.Context, verb, file string) error {
+// runLinstorDatabase runs LINSTOR's export and import tool.
+func runLinstorDatabase(ctx context.Context, verb, file string) error {
 	tool, err := filepath.EvalSymlinks(filepath.Join(linstorHome, "bin", ToolName))
 	if err != nil {
 		return err
 	}
 	if filepath.Base(tool) == "holdfast-controller" {
-		return fmt.Errorf("%s belongs to Holdfast here", ToolName)
+		return fmt.Errorf("%s on this host is a link to holdfast-controller, not LINSTOR's tool", ToolName)
 	}
 	return Run(ctx, tool, verb, file)
 }
 
 func exportLinstor(ctx context.Context) ([]byte, error) {
-	return written(func(file string) error { return linstorDatabase(ctx, "export-db", file) })
+	return captureFile(func(file string) error { return runLinstorDatabase(ctx, "export-db", file) })
 }
 
-// h2Script has the H2 of LINSTOR's installation turn a copy of its file into SQL.
+// h2Script converts a copy of an H2 database file to SQL, using the H2 library of the LINSTOR installation.
 func h2Script(ctx context.Context, content []byte) ([]byte, error) {
-	return written(func(file string) error {
+	return captureFile(func(file string) error {
 		if err := os.WriteFile(file+h2Suffix, content, 0o600); err != nil {
 			return err
 		}
-		var first error
-		// User and password are the same, and public, in LINSTOR's two defaults.
+		var firstErr error
+		// In both of LINSTOR's default configurations the password is public and equal to the user name.
 		for _, login := range []string{"linstor", ""} {
 			err := Run(ctx, "java", "-cp", linstorHome+"/lib/*", "org.h2.tools.Script", "-url", "jdbc:h2:"+file, "-user", login, "-password", login, "-script", file)
 			if err == nil {
 				return nil
 			}
-			first = cmp.Or(first, err)
+			firstErr = cmp.Or(firstErr, err)
 		}
-		return first
+		return firstErr
 	})
 }
 
-// written gives what a program writes to a file, in a folder for this user alone that is removed
-// afterwards: the file has all secrets of the cluster.
-func written(write func(file string) error) (content []byte, err error) {
+// captureFile calls write with the path of a temporary file and returns the file's contents. The file
+// contains all secrets of the cluster, so it is created in a private directory that is removed afterwards.
+func captureFile(write func(file string) error) (content []byte, err error) {
 	dir, err := os.MkdirTemp("", "holdfast-linstor-")
 	if err != nil {
-		return nil, unreadable(err)
+		return nil, unreadableError(err)
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "export")
@@ -99,13 +100,13 @@ func written(write func(file string) error) (content []byte, err error) {
 		content, err = os.ReadFile(file)
 	}
 	if err != nil {
-		return nil, unreadable(err)
+		return nil, unreadableError(err)
 	}
 	return content, nil
 }
 
-// H2File is the file of LINSTOR's embedded database, where the settings name that; a copy of it
-// can be read while LINSTOR runs.
+// H2File returns the path of LINSTOR's embedded H2 database, or "" if another backend is configured. A copy
+// of the file can be read while LINSTOR is running.
 func H2File(c *config.Controller) string {
 	path, ok := strings.CutPrefix(cmp.Or(c.DB.URL, "jdbc:h2:/var/lib/linstor/linstordb"), "jdbc:h2:")
 	if !ok {

@@ -8,79 +8,80 @@ import (
 	"github.com/holdfast-storage/holdfast/packaging/systemd"
 )
 
-// Programs and units go where Holdfast's packages have them, which later simply replace them. The
-// packages themselves would remove LINSTOR, and with it the way back.
+// Binaries and units are installed at the paths that Holdfast's packages use, so that the packages can
+// replace them later. Installing the packages now would remove LINSTOR and make a revert impossible.
 const (
-	programDir = "/usr/sbin/"
+	binaryDir  = "/usr/sbin/"
 	unitDir    = "/usr/lib/systemd/system/"
 	satellite  = "holdfast-satellite"
 	controller = "holdfast-controller"
 )
 
-// Scripts that look, and say on failure what is wrong.
+// Read-only shell checks. Each prints the problem and exits with an error if it fails.
 const (
-	linstorLeads = `systemctl is-active -q linstor-controller && ! systemctl is-active -q holdfast-controller ||
-	{ echo "linstor-controller has to run on this host, and holdfast-controller must not" >&2; exit 1; }`
-	// A cluster manager would start the controller again, here or on another node.
-	noReactor = `! grep -qs linstor-controller /etc/drbd-reactor.d/*.toml ||
+	checkLinstorActive = `systemctl is-active -q linstor-controller && ! systemctl is-active -q holdfast-controller ||
+	{ echo "linstor-controller must be running on this host, and holdfast-controller must be stopped" >&2; exit 1; }`
+	// A cluster manager would restart the controller, on this node or on another.
+	checkNoReactor = `! grep -qs linstor-controller /etc/drbd-reactor.d/*.toml ||
 	{ echo "drbd-reactor starts linstor-controller: disable that file with drbd-reactorctl on all nodes" >&2; exit 1; }`
-	noLinstorController = noReactor + `
-! systemctl is-active -q linstor-controller || { echo "a linstor-controller runs there: stop and disable it" >&2; exit 1; }`
-	// Holdfast's packages have a unit of that name too, but not the program.
-	linstorRests = `! { test -e /usr/share/linstor-server/bin/Controller && systemctl is-active -q linstor-controller; } ||
-	{ echo "somebody has started linstor-controller although Holdfast's database counts: stop it, which gives up what was changed there" >&2; exit 1; }`
-	hasLinstorSatellite = `test -e /usr/share/linstor-server/bin/Satellite ||
+	checkNoLinstorController = checkNoReactor + `
+! systemctl is-active -q linstor-controller || { echo "linstor-controller is running on this node: stop and disable it" >&2; exit 1; }`
+	// Holdfast's packages also have a linstor-controller unit, but not the Controller binary.
+	checkLinstorStopped = `! { test -e /usr/share/linstor-server/bin/Controller && systemctl is-active -q linstor-controller; } ||
+	{ echo "linstor-controller was started although the Holdfast database is authoritative: stop it; changes made in LINSTOR will be lost" >&2; exit 1; }`
+	checkSatellitePackage = `test -e /usr/share/linstor-server/bin/Satellite ||
 	{ echo "the package linstor-satellite is not installed" >&2; exit 1; }`
-	hasLinstorController = `test -e /usr/share/linstor-server/bin/Controller ||
+	checkControllerPackage = `test -e /usr/share/linstor-server/bin/Controller ||
 	{ echo "the package linstor-controller is not installed" >&2; exit 1; }`
 )
 
-// forgetCluster has a stopped satellite forget its cluster and its orders, which would be out of
-// date at its next start.
-const forgetCluster = `rm -f /var/lib/holdfast-satellite/wanted.json && { test ! -e ` + programDir + satellite + ` || ` + programDir + satellite + ` leave; }`
+// resetSatellite makes a stopped satellite discard its cluster membership and its instructions, which would
+// be stale at its next start.
+const resetSatellite = `rm -f /var/lib/holdfast-satellite/wanted.json && { test ! -e ` + binaryDir + satellite + ` || ` + binaryDir + satellite + ` leave; }`
 
-func start(unit string) string { return "systemctl enable -q --now " + unit }
+func startUnit(unit string) string { return "systemctl enable -q --now " + unit }
 
-// stop also keeps a unit from starting with its host; a unit that does not exist is no failure.
-func stop(unit string) string {
+// stopUnit returns a script that stops and disables a unit. The script succeeds if the unit does not exist.
+func stopUnit(unit string) string {
 	return fmt.Sprintf("{ ! systemctl cat %[1]s >/dev/null 2>&1 || systemctl disable -q --now %[1]s; }", unit)
 }
 
-// copyProgram puts a program on a node, unless this version is there.
-func (s *Switchover) copyProgram(name string) work {
+// copyBinary copies a binary to a node, unless the node already has this version.
+func (s *Switchover) copyBinary(name string) nodeFunc {
 	return func(ctx context.Context, n node) error {
-		path := programDir + name
-		has, err := s.shell(ctx, n, path+" --version 2>/dev/null; true", nil)
-		if err != nil || strings.TrimSpace(string(has)) == name+" "+s.Version {
+		path := binaryDir + name
+		installed, err := s.shell(ctx, n, path+" --version 2>/dev/null; true", nil)
+		if err != nil || strings.TrimSpace(string(installed)) == name+" "+s.Version {
 			return err
 		}
-		content, err := s.Program(name)
+		content, err := s.ReadBinary(name)
 		if err != nil {
 			return err
 		}
-		// Running it finds a node with another architecture.
-		_, err = s.shell(ctx, n, put(path, content, "755", path+".new --version"), content)
+		// Running the binary detects a node with a different architecture.
+		_, err = s.shell(ctx, n, writeFileScript(path, content, "755", path+".new --version"), content)
 		return err
 	}
 }
 
-// install puts a daemon on a node, and does not start it.
-func (s *Switchover) install(name string) work {
+// install installs a daemon on a node without starting it.
+func (s *Switchover) install(name string) nodeFunc {
 	return func(ctx context.Context, n node) error {
-		if err := s.copyProgram(name)(ctx, n); err != nil {
+		if err := s.copyBinary(name)(ctx, n); err != nil {
 			return err
 		}
 		unit, err := systemd.Units.ReadFile(name + ".service")
 		if err != nil {
-			return fmt.Errorf("read the unit: %w", err)
+			return fmt.Errorf("cannot read the systemd unit: %w", err)
 		}
-		_, err = s.shell(ctx, n, put(unitDir+name+".service", unit, "644", "true")+" && systemctl daemon-reload", unit)
+		_, err = s.shell(ctx, n, writeFileScript(unitDir+name+".service", unit, "644", "true")+" && systemctl daemon-reload", unit)
 		return err
 	}
 }
 
-// put is a script that writes its input to a file, if all of the content arrives and check succeeds.
-func put(path string, content []byte, mode, check string) string {
+// writeFileScript returns a script that writes its input to path, provided that the input is complete and
+// check succeeds.
+func writeFileScript(path string, content []byte, mode, check string) string {
 	return fmt.Sprintf(`cat >%[1]s.new && test "$(wc -c <%[1]s.new)" = %[2]d && chmod %[3]s %[1]s.new && %[4]s && sync %[1]s.new && mv %[1]s.new %[1]s`,
 		path, len(content), mode, check)
 }

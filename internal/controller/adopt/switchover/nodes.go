@@ -15,20 +15,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// nodesAtOnce bounds the remote shells that run at the same time.
-const nodesAtOnce = 16
+// maxParallelNodes limits the number of concurrent remote shells.
+const maxParallelNodes = 16
 
-// node is a host with a satellite; the zero value is this host.
+// node is a host that runs a satellite. The zero value is the local host.
 type node struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
 }
 
-// nodesOf lists the hosts with a satellite, and refuses a name in Without that is none of them.
+// nodesOf lists the hosts that run a satellite. It returns an error if Without names an unknown node.
 func (s *Switchover) nodesOf(w *model.World) ([]node, error) {
 	for _, name := range s.Without {
 		if _, ok := w.Nodes.Get(name); !ok {
-			return nil, apierror.New(v1.FailNotFoundNode, "Option --without names the node %q, which the cluster does not have.", name).Fix("See 'linstor node list'.")
+			return nil, apierror.New(v1.FailNotFoundNode, "Option --without names the node %q, which is not in the cluster.", name).Fix("See 'linstor node list'.")
 		}
 	}
 	var out []node
@@ -36,26 +36,26 @@ func (s *Switchover) nodesOf(w *model.World) ([]node, error) {
 		if !n.Type.HasSatellite() || n.Evicted {
 			continue
 		}
-		at, ok := n.SatelliteAddress()
+		netIf, ok := n.SatelliteAddress()
 		if !ok && len(n.Interfaces) > 0 {
-			at = n.Interfaces[0]
+			netIf = n.Interfaces[0]
 		}
-		out = append(out, node{Name: n.Name, Address: at.Address})
+		out = append(out, node{Name: n.Name, Address: netIf.Address})
 	}
 	return out, nil
 }
 
-func (s *Switchover) leftOut(n node) bool {
+func (s *Switchover) isSkipped(n node) bool {
 	return slices.ContainsFunc(s.Without, func(name string) bool { return strings.EqualFold(name, n.Name) })
 }
 
-// shell runs a script on a node and gives its output. Scripts are this package's own text; what
-// comes from a database travels as input.
+// shell runs a script on a node and returns its output. Scripts must consist only of text from this package;
+// values from a database are passed on standard input.
 func (s *Switchover) shell(ctx context.Context, n node, script string, input []byte) ([]byte, error) {
 	cmd := hostio.Cmd{Argv: []string{"sh", "-c", script}, Stdin: input}
-	if n != (node{}) && !s.Local(n.Address) {
+	if n != (node{}) && !s.IsLocal(n.Address) {
 		if addr, err := netip.ParseAddr(n.Address); err != nil || addr.Zone() != "" {
-			return nil, fmt.Errorf("its address %q is no plain IP address", n.Address)
+			return nil, fmt.Errorf("its address %q is not a plain IP address", n.Address)
 		}
 		cmd.Argv = slices.Concat(s.SSH, []string{n.Address, script})
 	}
@@ -66,40 +66,41 @@ func (s *Switchover) shell(ctx context.Context, n node, script string, input []b
 	return r.Stdout, err
 }
 
-// work is what is done on a node.
-type work func(context.Context, node) error
+// nodeFunc is an operation on one node.
+type nodeFunc func(context.Context, node) error
 
-func (s *Switchover) script(text string) work {
+func (s *Switchover) script(text string) nodeFunc {
 	return func(ctx context.Context, n node) error {
 		_, err := s.shell(ctx, n, text, nil)
 		return err
 	}
 }
 
-// here is a step on this host.
-func (s *Switchover) here(what string, do work) func(context.Context) error {
+// onLocalHost returns a step that runs fn on this host.
+func (s *Switchover) onLocalHost(description string, fn nodeFunc) func(context.Context) error {
 	return func(ctx context.Context) error {
-		s.say("%s", what)
-		if err := do(ctx, node{}); err != nil {
-			return apierror.New(v1.FailUnknownError, "%s has failed.", what).Because("%v", err).Fix("Mend the cause on this host, and repeat the command.")
+		s.printOnce("%s", description)
+		if err := fn(ctx, node{}); err != nil {
+			return apierror.New(v1.FailUnknownError, "%s failed.", description).Because("%v", err).Fix("Fix the problem on this host and run the command again.")
 		}
 		return nil
 	}
 }
 
-// on is a step on all nodes that are not left out. A node that fails holds no other node up.
-func (s *Switchover) on(nodes []node, what string, do work) func(context.Context) error {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), s.leftOut)
+// onNodes returns a step that runs fn on all nodes that are not skipped. A failure on one node does not stop
+// the others.
+func (s *Switchover) onNodes(nodes []node, description string, fn nodeFunc) func(context.Context) error {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), s.isSkipped)
 	return func(ctx context.Context) error {
 		if len(nodes) == 0 {
 			return nil
 		}
-		s.say("%s (nodes: %d)", what, len(nodes))
+		s.printOnce("%s (nodes: %d)", description, len(nodes))
 		errs := make([]error, len(nodes))
 		var g errgroup.Group
-		g.SetLimit(nodesAtOnce)
+		g.SetLimit(maxParallelNodes)
 		for i, n := range nodes {
-			g.Go(func() error { errs[i] = do(ctx, n); return errs[i] })
+			g.Go(func() error { errs[i] = fn(ctx, n); return errs[i] })
 		}
 		if g.Wait() == nil {
 			return nil
@@ -110,8 +111,8 @@ func (s *Switchover) on(nodes []node, what string, do work) func(context.Context
 				causes = append(causes, fmt.Sprintf("node %s: %v", nodes[i].Name, err))
 			}
 		}
-		return apierror.New(v1.FailNotConnected, "%s has failed.", what).Because("%s", strings.Join(causes, "; ")).
-			Fix("Mend the cause and repeat the command. It needs '%s ADDRESS' to work without a password; --without NODE leaves a node that is away for later.",
+		return apierror.New(v1.FailNotConnected, "%s failed.", description).Because("%s", strings.Join(causes, "; ")).
+			Fix("Fix the problem and run the command again. '%s ADDRESS' must work without a password. Use --without NODE to skip an offline node for now.",
 				strings.Join(s.SSH, " "))
 	}
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/desired"
 )
 
-// Shadow compares each node with what Holdfast would want on it, while LINSTOR runs. It copies the
-// satellite's program to the nodes and changes nothing else. It is an error if Switch would refuse.
+// Shadow compares each node with Holdfast's desired state while LINSTOR keeps running. It copies the
+// satellite binary to the nodes and changes nothing else. It returns an error if Switch would reject the
+// cluster.
 func (s *Switchover) Shadow(ctx context.Context, c Cluster) error {
 	nodes, err := s.nodesOf(c.World)
 	if err != nil {
@@ -22,58 +23,58 @@ func (s *Switchover) Shadow(ctx context.Context, c Cluster) error {
 }
 
 func (s *Switchover) shadow(ctx context.Context, c Cluster, nodes []node) error {
-	answers := make([]*link.PlanResponse, len(nodes))
-	err := s.on(nodes, "Comparing devices and DRBD with the database", func(ctx context.Context, n node) (err error) {
-		answers[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
+	responses := make([]*link.PlanResponse, len(nodes))
+	err := s.onNodes(nodes, "Comparing devices and DRBD with the database", func(ctx context.Context, n node) (err error) {
+		responses[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
 		return err
 	})(ctx)
 	differences := 0
 	for i, n := range nodes {
-		differences += s.show(n, answers[i])
+		differences += s.printDifferences(n, responses[i])
 	}
 	if err != nil {
 		return err
 	}
-	return s.judge(c.Findings, differences)
+	return s.evaluate(c.Findings, differences)
 }
 
 func (s *Switchover) compare(ctx context.Context, n node, set link.Set) (*link.PlanResponse, error) {
-	if err := s.copyProgram(satellite)(ctx, n); err != nil {
+	if err := s.copyBinary(satellite)(ctx, n); err != nil {
 		return nil, err
 	}
 	request, err := json.Marshal(link.PlanRequest{Set: set})
 	if err != nil {
-		return nil, fmt.Errorf("encode what the node shall have: %w", err)
+		return nil, fmt.Errorf("cannot encode the desired state of the node: %w", err)
 	}
-	out, err := s.shell(ctx, n, programDir+satellite+" shadow", request)
+	out, err := s.shell(ctx, n, binaryDir+satellite+" shadow", request)
 	if err != nil {
 		return nil, err
 	}
-	var answer link.PlanResponse
-	if err := json.Unmarshal(out, &answer); err != nil {
-		return nil, fmt.Errorf("read the satellite's answer: %w", err)
+	var response link.PlanResponse
+	if err := json.Unmarshal(out, &response); err != nil {
+		return nil, fmt.Errorf("cannot decode the satellite's response: %w", err)
 	}
-	return &answer, nil
+	return &response, nil
 }
 
-// show prints the differences of a node, and counts them.
-func (s *Switchover) show(n node, answer *link.PlanResponse) int {
-	if answer == nil {
-		s.say("  %s: not compared", n.Name)
+// printDifferences prints the differences found on a node and returns their number.
+func (s *Switchover) printDifferences(n node, response *link.PlanResponse) int {
+	if response == nil {
+		s.printOnce("  %s: not compared", n.Name)
 		return 0
 	}
-	if len(answer.Steps) == 0 {
-		s.say("  %s: no difference", n.Name)
+	if len(response.Steps) == 0 {
+		s.printOnce("  %s: no difference", n.Name)
 	}
-	for _, step := range answer.Steps {
+	for _, step := range response.Steps {
 		switch p := step.Problem; {
 		case p != nil:
-			s.say("  %s: %s: %s\n      %s", n.Name, step.Resource, strings.TrimSpace(p.Message+" "+p.Cause), p.Correction)
+			s.printOnce("  %s: %s: %s\n      %s", n.Name, step.Resource, strings.TrimSpace(p.Message+" "+p.Cause), p.Correction)
 		case step.Command == "":
-			s.say("  %s: %s would wait: %s", n.Name, step.Resource, step.Reason)
+			s.printOnce("  %s: %s would wait: %s", n.Name, step.Resource, step.Reason)
 		default:
-			s.say("  %s: %s: %s\n      %s", n.Name, step.Resource, step.Reason, step.Command)
+			s.printOnce("  %s: %s: %s\n      %s", n.Name, step.Resource, step.Reason, step.Command)
 		}
 	}
-	return len(answer.Steps)
+	return len(response.Steps)
 }

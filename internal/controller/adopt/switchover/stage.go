@@ -13,51 +13,52 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
-// Stage is how far a cluster has come.
+// Stage is the progress of a migration. The row shows which database is authoritative:
 //
-//	LINSTOR's database counts:   Linstor → Switching → Restoring → Linstor
-//	                                           ↓           ↑
-//	Holdfast's database counts:            Agreeing →  Returning
-//	                                           ↓         ↑ ↓
-//	                                           └───→  Holdfast
+//	LINSTOR:   Linstor → Switching → Restoring → Linstor
+//	                         ↓           ↑
+//	Holdfast:           Confirming → Reverting
+//	                         ↓         ↑   ↓
+//	                         └───────→ Holdfast
 type Stage string
 
-// The stages.
+// The stages of a migration. The values are stored in the checkpoint file.
 const (
-	Linstor   Stage = "linstor"
-	Switching Stage = "switching"
-	Agreeing  Stage = "agreeing"
-	Holdfast  Stage = "holdfast"
-	Returning Stage = "returning"
-	Restoring Stage = "restoring"
+	Linstor    Stage = "linstor"
+	Switching  Stage = "switching"
+	Confirming Stage = "agreeing"
+	Holdfast   Stage = "holdfast"
+	Reverting  Stage = "returning"
+	Restoring  Stage = "restoring"
 )
 
-// Explain says what a stage means and how to go on; nothing for an unknown stage.
+// Explain describes a stage and how to proceed from it. It returns "" for an unknown stage.
 func (s Stage) Explain() string {
-	const either = " Volumes go on. 'holdfast adopt switch' leads to Holdfast, 'holdfast adopt revert' to LINSTOR."
+	const nextSteps = " Volumes remain available. Run 'holdfast adopt switch' to move to Holdfast, or 'holdfast adopt revert' to return to LINSTOR."
 	return map[Stage]string{
-		Linstor:   "The cluster is with LINSTOR, unless it was moved by hand. 'holdfast adopt shadow' compares, 'holdfast adopt switch' hands it to Holdfast.",
-		Switching: "The switch is unfinished; LINSTOR's database counts, and Holdfast has changed no volume." + either,
-		Agreeing:  "The switch is unfinished; Holdfast's database counts, and its orders may be held back." + either,
-		Holdfast:  "Holdfast manages the cluster. 'holdfast adopt revert' hands it to LINSTOR.",
-		Returning: "The way back is unfinished; Holdfast's database counts, so do not start LINSTOR by hand." + either,
-		Restoring: "The way back is unfinished; LINSTOR's database counts, and not all of its daemons were started." + either,
+		Linstor:    "LINSTOR manages the cluster, unless it was migrated manually. 'holdfast adopt shadow' compares the nodes, and 'holdfast adopt switch' migrates to Holdfast.",
+		Switching:  "The switch is incomplete. The LINSTOR database is authoritative, and Holdfast has not changed any volume." + nextSteps,
+		Confirming: "The switch is incomplete. The Holdfast database is authoritative, and the controller may be in safe mode." + nextSteps,
+		Holdfast:   "Holdfast manages the cluster. 'holdfast adopt revert' returns it to LINSTOR.",
+		Reverting:  "The revert is incomplete. The Holdfast database is authoritative, so do not start LINSTOR manually." + nextSteps,
+		Restoring:  "The revert is incomplete. The LINSTOR database is authoritative, but not all LINSTOR daemons have been started." + nextSteps,
 	}[s]
 }
 
 type checkpoint struct {
 	Stage Stage `json:"stage"`
-	// Nodes may run Holdfast's satellite while LINSTOR's database counts.
+	// Nodes lists the nodes that may be running a Holdfast satellite while the LINSTOR database is
+	// authoritative.
 	Nodes []node `json:"nodes,omitempty"`
 }
 
-// Stage reads the checkpoint.
+// Stage returns the stage recorded in the checkpoint.
 func (s *Switchover) Stage() (Stage, error) {
-	c, err := s.read()
+	c, err := s.readCheckpoint()
 	return c.Stage, err
 }
 
-func (s *Switchover) read() (c checkpoint, err error) {
+func (s *Switchover) readCheckpoint() (c checkpoint, err error) {
 	data, err := os.ReadFile(s.Checkpoint)
 	if errors.Is(err, fs.ErrNotExist) {
 		return checkpoint{Stage: Linstor}, nil
@@ -69,13 +70,13 @@ func (s *Switchover) read() (c checkpoint, err error) {
 		err = fmt.Errorf("field 'stage' is %q", c.Stage)
 	}
 	if err != nil {
-		return c, apierror.New(v1.FailInvalidRequest, "It is not known whose database counts: %s cannot be read.", s.Checkpoint).Because("%v", err).
-			Fix(`Run this as root. If the file is damaged, write {"stage":"holdfast"} into it if Holdfast's controller has given orders last, else {"stage":"switching"}.`)
+		return c, apierror.New(v1.FailInvalidRequest, "Cannot determine which database is authoritative: %s cannot be read.", s.Checkpoint).Because("%v", err).
+			Fix(`Run this command as root. If the file is damaged, replace its contents with {"stage":"holdfast"} if the Holdfast controller was the last to manage the nodes, or with {"stage":"switching"} otherwise.`)
 	}
 	return c, nil
 }
 
-// enter is the step that stores a stage.
+// enter returns a step that records a stage in the checkpoint.
 func (s *Switchover) enter(stage Stage, nodes ...node) func(context.Context) error {
 	return func(context.Context) error {
 		data, err := json.Marshal(checkpoint{Stage: stage, Nodes: nodes})
@@ -83,7 +84,7 @@ func (s *Switchover) enter(stage Stage, nodes ...node) func(context.Context) err
 			err = atomicfile.Write(s.Checkpoint, data)
 		}
 		if err != nil {
-			return fmt.Errorf("write the checkpoint: %w", err)
+			return fmt.Errorf("cannot write the checkpoint: %w", err)
 		}
 		return nil
 	}

@@ -6,24 +6,24 @@ import (
 	"slices"
 )
 
-// Switch hands the cluster to Holdfast, from any stage. Where Holdfast has it already, nodes that
-// were left out follow. If the comparison refuses, LINSTOR's controller is started again.
+// Switch migrates the cluster to Holdfast, from any stage. If Holdfast already manages the cluster, Switch
+// migrates the nodes that were skipped. If the comparison fails, the LINSTOR controller is restarted.
 func (s *Switchover) Switch(ctx context.Context) error {
-	at, err := s.read()
+	current, err := s.readCheckpoint()
 	if err != nil {
 		return err
 	}
-	switch at.Stage {
+	switch current.Stage {
 	case Linstor:
-		if err := s.here("Looking at this host", s.script(linstorLeads+"\n"+noReactor))(ctx); err != nil {
+		if err := s.onLocalHost("Checking this host", s.script(checkLinstorActive+"\n"+checkNoReactor))(ctx); err != nil {
 			return err
 		}
-		return s.takeOver(ctx, nil)
+		return s.migrate(ctx, nil)
 	case Switching, Restoring:
-		// Somebody may have run LINSTOR meanwhile, so that nothing of the former attempt is used.
-		return s.takeOver(ctx, at.Nodes)
+		// LINSTOR may have run in the meantime, so nothing from the previous attempt is reused.
+		return s.migrate(ctx, current.Nodes)
 	}
-	if err := s.here("Looking at this host", s.script(linstorRests))(ctx); err != nil {
+	if err := s.onLocalHost("Checking this host", s.script(checkLinstorStopped))(ctx); err != nil {
 		return err
 	}
 	c, err := s.Databases.ExportHoldfast(ctx)
@@ -34,20 +34,20 @@ func (s *Switchover) Switch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if at.Stage == Holdfast {
-		late := slices.DeleteFunc(nodes, func(n node) bool { return s.leftOut(n) || s.runs(ctx, n, satellite) })
-		if err := s.examine(ctx, Cluster{World: c.World}, late); err != nil {
+	if current.Stage == Holdfast {
+		remaining := slices.DeleteFunc(nodes, func(n node) bool { return s.isSkipped(n) || s.isRunning(ctx, n, satellite) })
+		if err := s.checkNodes(ctx, Cluster{World: c.World}, remaining); err != nil {
 			return err
 		}
-		return s.startHoldfast(late)(ctx)
+		return s.startHoldfast(remaining)(ctx)
 	}
-	return steps(ctx, s.startHoldfast(nodes), s.agree)
+	return runSteps(ctx, s.startHoldfast(nodes), s.confirm)
 }
 
-// takeOver goes the whole way. touched are the nodes that may run Holdfast's satellite already.
-func (s *Switchover) takeOver(ctx context.Context, touched []node) error {
-	err := steps(ctx, s.enter(Switching, touched...),
-		s.here("Stopping LINSTOR's controller", s.script(stop(controller)+" && "+stop("linstor-controller"))))
+// migrate performs a complete switch. The touched nodes may already be running a Holdfast satellite.
+func (s *Switchover) migrate(ctx context.Context, touched []node) error {
+	err := runSteps(ctx, s.enter(Switching, touched...),
+		s.onLocalHost("Stopping the LINSTOR controller", s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))))
 	if err != nil {
 		return err
 	}
@@ -55,15 +55,16 @@ func (s *Switchover) takeOver(ctx context.Context, touched []node) error {
 	if err != nil {
 		return errors.Join(err, s.restore(context.WithoutCancel(ctx), touched))
 	}
-	return steps(ctx,
-		// Satellites of a former switch are bound to the certificates of a database that is replaced now.
-		s.on(touched, "Resetting Holdfast's satellites", s.script(stop(satellite)+" && "+forgetCluster)),
+	return runSteps(ctx,
+		// Satellites from an earlier switch are bound to the certificates of the database that is about to be
+		// replaced.
+		s.onNodes(touched, "Resetting the Holdfast satellites", s.script(stopUnit(satellite)+" && "+resetSatellite)),
 		s.Databases.ImportHoldfast,
-		// From the moment its controller runs, Holdfast acknowledges changes.
-		s.enter(Agreeing), s.startHoldfast(nodes), s.agree)
+		// Holdfast acknowledges changes as soon as its controller runs.
+		s.enter(Confirming), s.startHoldfast(nodes), s.confirm)
 }
 
-// prepare reads and compares, and stops no satellite.
+// prepare exports the LINSTOR database and compares it with the nodes. It does not stop any satellite.
 func (s *Switchover) prepare(ctx context.Context) ([]node, error) {
 	c, err := s.Databases.ExportLinstor(ctx)
 	if err != nil {
@@ -73,44 +74,44 @@ func (s *Switchover) prepare(ctx context.Context) ([]node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nodes, s.examine(ctx, c, nodes)
+	return nodes, s.checkNodes(ctx, c, nodes)
 }
 
-// examine refuses nodes that are not fit for Holdfast's satellite.
-func (s *Switchover) examine(ctx context.Context, c Cluster, nodes []node) error {
-	if err := s.on(nodes, "Looking for other controllers", s.script(noLinstorController))(ctx); err != nil {
+// checkNodes returns an error if a node is not ready for the Holdfast satellite.
+func (s *Switchover) checkNodes(ctx context.Context, c Cluster, nodes []node) error {
+	if err := s.onNodes(nodes, "Checking for other controllers", s.script(checkNoLinstorController))(ctx); err != nil {
 		return err
 	}
 	return s.shadow(ctx, c, nodes)
 }
 
-func (s *Switchover) runs(ctx context.Context, n node, unit string) bool {
+func (s *Switchover) isRunning(ctx context.Context, n node, unit string) bool {
 	return s.script("systemctl is-active -q "+unit)(ctx, n) == nil
 }
 
 func (s *Switchover) startHoldfast(nodes []node) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return steps(ctx,
-			s.on(nodes, "Starting Holdfast's satellites in place of LINSTOR's", s.replace("linstor-satellite", satellite)),
-			s.here("Starting Holdfast's controller", s.replace("linstor-controller", controller)))
+		return runSteps(ctx,
+			s.onNodes(nodes, "Replacing the LINSTOR satellites with Holdfast satellites", s.replace("linstor-satellite", satellite)),
+			s.onLocalHost("Starting the Holdfast controller", s.replace("linstor-controller", controller)))
 	}
 }
 
-// replace runs Holdfast's daemon in place of LINSTOR's. A daemon that runs is left alone: it may
-// have been upgraded since.
-func (s *Switchover) replace(theirs, ours string) work {
+// replace starts a Holdfast daemon in place of its LINSTOR counterpart. If the Holdfast daemon is already
+// running, it is left alone, because it may have been upgraded since.
+func (s *Switchover) replace(linstorUnit, holdfastUnit string) nodeFunc {
 	return func(ctx context.Context, n node) error {
-		if s.runs(ctx, n, ours) {
+		if s.isRunning(ctx, n, holdfastUnit) {
 			return nil
 		}
-		if err := s.install(ours)(ctx, n); err != nil {
+		if err := s.install(holdfastUnit)(ctx, n); err != nil {
 			return err
 		}
-		return s.script(stop(theirs)+" && "+start(ours))(ctx, n)
+		return s.script(stopUnit(linstorUnit)+" && "+startUnit(holdfastUnit))(ctx, n)
 	}
 }
 
-func (s *Switchover) agree(ctx context.Context) error {
-	agree := func(ctx context.Context, _ node) error { return s.Agree(ctx, len(s.Without) > 0) }
-	return steps(ctx, s.here("Letting the nodes get their orders", agree), s.enter(Holdfast))
+func (s *Switchover) confirm(ctx context.Context) error {
+	confirm := func(ctx context.Context, _ node) error { return s.Confirm(ctx, len(s.Without) > 0) }
+	return runSteps(ctx, s.onLocalHost("Leaving safe mode", confirm), s.enter(Holdfast))
 }

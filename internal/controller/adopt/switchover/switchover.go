@@ -1,10 +1,10 @@
-// Package switchover hands a running cluster from LINSTOR's daemons to Holdfast's, and back. It
-// runs on the controller's host and reaches the nodes by a remote shell. It stops and starts
-// daemons only: devices and DRBD go on.
+// Package switchover migrates a running cluster from LINSTOR's daemons to Holdfast's, and back. It runs on
+// the controller host and reaches the nodes through a remote shell. It only stops and starts daemons; devices
+// and DRBD keep running.
 //
-// Invariant: exactly one of the two databases counts at any time, and the checkpoint says which. A
-// stage is stored before its first step, and every step can be repeated, so that after an
-// interruption at any point both Switch and Back lead to a working cluster.
+// Invariant: exactly one of the two databases is authoritative at any time, and the checkpoint records which.
+// A stage is recorded before its first step and every step is idempotent, so after an interruption at any
+// point both Switch and Revert lead to a working cluster.
 package switchover
 
 import (
@@ -19,7 +19,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Cluster is the content of a database, with what the other product cannot take of it.
+// Cluster is the content of a database, with findings about the parts that the other product cannot
+// represent.
 type Cluster struct {
 	World    *model.World
 	Findings []adopt.Finding
@@ -27,74 +28,78 @@ type Cluster struct {
 
 // Databases converts between the databases of the two products.
 type Databases interface {
-	// ExportLinstor reads the database of LINSTOR, whose controller is stopped, and keeps the export.
+	// ExportLinstor reads the LINSTOR database and saves the export. The LINSTOR controller must be stopped.
 	ExportLinstor(context.Context) (Cluster, error)
-	// ImportHoldfast makes the kept export Holdfast's database, with orders to nodes held back.
+	// ImportHoldfast imports the saved export as the Holdfast database. The controller will start in safe
+	// mode.
 	ImportHoldfast(context.Context) error
-	// ExportHoldfast reads Holdfast's database, and keeps it in LINSTOR's format.
+	// ExportHoldfast reads the Holdfast database and saves it in LINSTOR's format.
 	ExportHoldfast(context.Context) (Cluster, error)
-	// ImportLinstor makes what ExportHoldfast has kept LINSTOR's database.
+	// ImportLinstor imports the file saved by ExportHoldfast as the LINSTOR database.
 	ImportLinstor(context.Context) error
 }
 
-// Switchover is one invocation of a stage. Only one may run at a time.
+// Switchover holds the settings of one migration command. Only one may run at a time.
 type Switchover struct {
-	// Run runs a command on this host; see run.Host.
+	// Run runs a command on this host; see hostio.Host.
 	Run func(context.Context, hostio.Cmd) (hostio.Result, error)
-	// SSH is the remote shell with its options; it gets a node's address and a script.
+	// SSH is the remote shell command with its options. A node's address and a script are appended.
 	SSH []string
-	// Local tells whether an address is this host's.
-	Local func(address string) bool
-	// Program gives the content of one of Holdfast's programs, which all have the given Version.
-	Program func(name string) ([]byte, error)
-	Version string
-	// Agree lets Holdfast's running controller give orders; with unseen also if nodes do not answer.
-	Agree     func(ctx context.Context, unseen bool) error
+	// IsLocal reports whether an address belongs to this host.
+	IsLocal func(address string) bool
+	// ReadBinary returns the contents of a Holdfast binary. All binaries have the given Version.
+	ReadBinary func(name string) ([]byte, error)
+	Version    string
+	// Confirm takes the running Holdfast controller out of safe mode. With ignoreUnreachable it does so even
+	// if some nodes are unreachable.
+	Confirm   func(ctx context.Context, ignoreUnreachable bool) error
 	Databases Databases
-	// Checkpoint is the file that has the stage.
+	// Checkpoint is the path of the file that records the stage.
 	Checkpoint string
-	// Without names nodes that are left as they are for now.
+	// Without names the nodes to skip for now.
 	Without []string
-	// Accept goes on in spite of differences, and of findings that ask for something to be done.
+	// Accept proceeds despite differences on the nodes and findings that call for action.
 	Accept bool
 	Out    io.Writer
 
-	said map[string]bool
+	printed map[string]bool
 }
 
-// say prints a line once: the way back looks at the cluster twice.
-func (s *Switchover) say(format string, args ...any) {
-	if s.said == nil {
-		s.said = map[string]bool{}
+// printOnce prints a line unless it was printed before. Revert inspects the cluster twice and would repeat
+// its output.
+func (s *Switchover) printOnce(format string, args ...any) {
+	if s.printed == nil {
+		s.printed = map[string]bool{}
 	}
-	if line := fmt.Sprintf(format, args...); !s.said[line] {
-		s.said[line] = true
+	if line := fmt.Sprintf(format, args...); !s.printed[line] {
+		s.printed[line] = true
 		fmt.Fprintln(s.Out, line)
 	}
 }
 
-// judge prints findings, and refuses where they or the differences on the nodes stand in the way.
-func (s *Switchover) judge(findings []adopt.Finding, differences int) error {
+// evaluate prints the findings and returns an error if they, or the differences on the nodes, prevent the
+// migration.
+func (s *Switchover) evaluate(findings []adopt.Finding, differences int) error {
 	for _, f := range findings {
-		s.say("note: %s", f)
-		if f.Do != "" {
+		s.printOnce("note: %s", f)
+		if f.Remedy != "" {
 			differences++
 		}
 	}
-	if err := adopt.Blocked(findings); err != nil {
+	if err := adopt.CheckBlocking(findings); err != nil {
 		return err
 	}
 	if differences == 0 || s.Accept {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidRequest, "The cluster would not go on exactly as it is.").
+	return apierror.New(v1.FailInvalidRequest, "The migration would change the cluster.").
 		Because("differences and notes above that need a decision: %d", differences).
-		Fix("Mend them; or repeat the command with --accept if each of them is what you want.")
+		Fix("Resolve them, or run the command again with --accept if all of them are intended.")
 }
 
-// steps takes steps in their order, up to the first error.
-func steps(ctx context.Context, all ...func(context.Context) error) error {
-	for _, step := range all {
+// runSteps runs steps in order and stops at the first error.
+func runSteps(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}

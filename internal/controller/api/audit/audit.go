@@ -1,5 +1,5 @@
-// Package audit keeps a record of who has changed what through the API, or has tried to:
-// a file with one JSON object a line. Secrets are masked before anything is written.
+// Package audit records who changed, or tried to change, what through the API. The log is a file with one
+// JSON object per line. Secrets are masked before they are written.
 package audit
 
 import (
@@ -14,20 +14,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Names of the files in the log directory; older ones have a number behind them. Strangers have
-// one of their own: whoever reaches the API could push everything else out of it.
+// File names in the log directory. Rotated files have a numeric suffix. Unauthenticated requests are logged
+// to a separate file, because any client that reaches the API could otherwise push all other entries out of
+// the log.
 const (
-	FileName      = "audit.log"
-	StrangersName = "audit-strangers.log"
+	FileName                = "audit.log"
+	UnauthenticatedFileName = "audit-unauthenticated.log"
 )
 
-// Of each file so many bytes are kept, and so many older files.
+// Each log is rotated at maxSize bytes, and maxRotated rotated files are kept.
 const (
-	maxSize = 32 << 20
-	older   = 9
+	maxSize    = 32 << 20
+	maxRotated = 9
 )
 
-// Log is the file. It is safe for concurrent use.
+// Log is an audit log file. It is safe for concurrent use.
 type Log struct {
 	path string
 	max  int64
@@ -37,11 +38,11 @@ type Log struct {
 	size int64
 }
 
-// Open begins to write a file in a directory.
+// Open opens the named log in dir for appending.
 func Open(dir, name string) (*Log, error) {
 	l := &Log{path: filepath.Join(dir, name), max: maxSize}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("make the folder of the audit log: %w", err)
+		return nil, fmt.Errorf("create the audit log directory: %w", err)
 	}
 	return l, l.open()
 }
@@ -53,17 +54,17 @@ func (l *Log) open() error {
 	}
 	info, err := f.Stat()
 	if err != nil {
-		return errors.Join(fmt.Errorf("look at the audit log: %w", err), f.Close())
+		return errors.Join(fmt.Errorf("stat the audit log: %w", err), f.Close())
 	}
 	l.file, l.size = f, info.Size()
 	return nil
 }
 
-// Write adds an entry. Each is one write, so that lines are whole also after a crash.
+// Write appends an entry. It uses a single write so that lines are complete even after a crash.
 func (l *Log) Write(e v1.AuditEntry) error {
 	line, err := json.Marshal(e)
 	if err != nil {
-		return fmt.Errorf("encode an entry of the audit log: %w", err)
+		return fmt.Errorf("encode an audit log entry: %w", err)
 	}
 	line = append(line, '\n')
 	l.mu.Lock()
@@ -81,16 +82,16 @@ func (l *Log) Write(e v1.AuditEntry) error {
 	return nil
 }
 
-// rotate begins a new file and gives the older ones their next number.
+// rotate starts a new file and increments the suffix of each older file.
 func (l *Log) rotate() error {
 	name := func(n int) string { return fmt.Sprintf("%s.%d", l.path, n) }
-	for n := older - 1; n > 0; n-- {
+	for n := maxRotated - 1; n > 0; n-- {
 		if err := os.Rename(name(n), name(n+1)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("put aside an older audit log: %w", err)
+			return fmt.Errorf("rotate an older audit log: %w", err)
 		}
 	}
 	if err := os.Rename(l.path, name(1)); err != nil {
-		return fmt.Errorf("put aside the audit log: %w", err)
+		return fmt.Errorf("rotate the audit log: %w", err)
 	}
 	full := l.file
 	if err := l.open(); err != nil {
@@ -99,7 +100,7 @@ func (l *Log) rotate() error {
 	return full.Close()
 }
 
-// Close ends writing.
+// Close closes the log file.
 func (l *Log) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

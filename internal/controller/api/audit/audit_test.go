@@ -23,12 +23,12 @@ func TestSecretsAreMasked(t *testing.T) {
 			`{"override_props":{"Aux/chap-user":"********","Aux/n":"1","DrbdOptions/Net/shared-secret":"********"},"volume_passphrases":["********"]}`},
 	} {
 		if got := string(Mask(tt.path, []byte(tt.body))); got != tt.want {
-			t.Errorf("%s %s is shown as %s, want %s", tt.path, tt.body, got, tt.want)
+			t.Errorf("Mask(%s, %s) = %s, want %s", tt.path, tt.body, got, tt.want)
 		}
 	}
 }
 
-func TestOldFilesArePutAside(t *testing.T) {
+func TestRotation(t *testing.T) {
 	dir := t.TempDir()
 	l, err := Open(dir, FileName)
 	if err != nil {
@@ -36,14 +36,14 @@ func TestOldFilesArePutAside(t *testing.T) {
 	}
 	defer l.Close()
 	l.max = 300
-	for range 20 * older {
+	for range 20 * maxRotated {
 		if err := l.Write(v1.AuditEntry{User: "alice", Method: "PUT", Path: "/v1/nodes/alpha"}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil || len(files) != older+1 {
-		t.Fatalf("there are %v, %v", files, err)
+	if err != nil || len(files) != maxRotated+1 {
+		t.Fatalf("unexpected log files %v, err = %v", files, err)
 	}
 	for _, f := range files {
 		data, err := os.ReadFile(f)

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/redact"
 )
 
-// Mask gives a request's body without its secrets. What cannot be understood is left out.
+// Mask returns a request body with its secrets masked. A body that is not valid JSON is omitted.
 func Mask(path string, body []byte) json.RawMessage {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
@@ -17,9 +17,9 @@ func Mask(path string, body []byte) json.RawMessage {
 	if json.Unmarshal(body, &v) != nil {
 		return json.RawMessage(`"not shown"`)
 	}
-	// Plugins keep what they like in these stores, and files hold whole configurations.
-	all := strings.Contains(path, "/key-value-store/") || strings.Contains(path, "/files/") || strings.Contains(path, "/passphrase")
-	out, err := json.Marshal(redact.Value(v, all))
+	// Plugins store arbitrary data in the key-value stores, and external files contain entire configurations.
+	maskAll := strings.Contains(path, "/key-value-store/") || strings.Contains(path, "/files/") || strings.Contains(path, "/passphrase")
+	out, err := json.Marshal(redact.Value(v, maskAll))
 	if err != nil {
 		return json.RawMessage(`"not shown"`)
 	}

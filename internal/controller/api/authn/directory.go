@@ -9,14 +9,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// ErrRefused is the directory's answer to a wrong name or password.
-var ErrRefused = errors.New("the user name or the password is wrong")
+// ErrInvalidCredentials is returned by a Directory for a wrong user name or password.
+var ErrInvalidCredentials = errors.New("invalid user name or password")
 
-func refusal(err error) error {
-	if errors.Is(err, ErrRefused) {
-		return authz.Unknown(ErrRefused.Error())
+func directoryError(err error) error {
+	if errors.Is(err, ErrInvalidCredentials) {
+		return authz.Unauthenticated(ErrInvalidCredentials.Error())
 	}
-	return apierror.New(v1.FailAccessDeniedCommand, "It could not be found out who you are.").Because("the directory of users: %v", err).
-		Fix("Try again; see the section [ldap] of the controller's linstor.toml. A token works without the directory.").
+	return apierror.New(v1.FailAccessDeniedCommand, "Cannot verify your credentials.").Because("the user directory returned an error: %v", err).
+		Fix("Try again, and check the [ldap] section of the controller's linstor.toml. Tokens work without the directory.").
 		WithStatus(http.StatusServiceUnavailable).Wrap(err)
 }

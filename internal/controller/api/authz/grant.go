@@ -5,23 +5,24 @@ import (
 	"strings"
 )
 
-// Grant gives a role to people whom the controller does not keep itself: those with a
-// certificate or in a directory (LDAP).
+// Grant assigns a role to users that the controller does not store itself: those that authenticate with a
+// client certificate or against an LDAP directory.
 type Grant struct {
-	// Name is that of a person, "@" with that of a group of the directory, or "*" for all.
+	// Name is a user name, "@" followed by the name of a directory group, or "*" for all users.
 	Name   string
 	Role   Role
 	Groups []string
 }
 
-// ParseGrant reads NAME=ROLE, or NAME=operator:GROUP+GROUP with resource groups.
+// ParseGrant parses NAME=ROLE, or NAME=operator:GROUP+GROUP for an operator that is limited to resource
+// groups.
 func ParseGrant(s string) (Grant, error) {
 	name, rest, ok := strings.Cut(s, "=")
 	if name = strings.TrimSpace(name); !ok || name == "" {
-		return Grant{}, fmt.Errorf("%q is no grant; write NAME=ROLE, or NAME=operator:GROUP+GROUP", s)
+		return Grant{}, fmt.Errorf("invalid grant %q; use NAME=ROLE or NAME=operator:GROUP+GROUP", s)
 	}
-	word, groups, limited := strings.Cut(strings.TrimSpace(rest), ":")
-	role, err := ParseRole(word)
+	roleName, groups, limited := strings.Cut(strings.TrimSpace(rest), ":")
+	role, err := ParseRole(roleName)
 	if err != nil {
 		return Grant{}, fmt.Errorf("%q: %w", s, err)
 	}
@@ -32,34 +33,34 @@ func ParseGrant(s string) (Grant, error) {
 	return g, CheckRole(role, g.Groups, limited)
 }
 
-// CheckRole refuses a limit that would limit nothing.
+// CheckRole rejects a resource group limit that is empty or is set on a role other than Operator.
 func CheckRole(role Role, groups []string, limited bool) error {
 	switch {
 	case limited && role != Operator:
 		return fmt.Errorf("only an operator can be limited to resource groups, not a %s", role)
 	case limited && len(groups) == 0:
-		return fmt.Errorf("the operator is limited to no resource group at all; name one")
+		return fmt.Errorf("the list of the operator's resource groups is empty; specify at least one group")
 	}
 	return nil
 }
 
-// Resolve gives somebody with a name the role that the grants say: the first that fits, a
-// person's own before those of groups. Without any grant all are administrators, as with
-// LINSTOR; with some, who is not named has no role.
-func Resolve(grants []Grant, name string, groups []string) Who {
+// Resolve returns the principal for an authenticated user. The first matching grant applies, and grants for
+// the user take precedence over grants for groups. If there are no grants, every user is an administrator, as
+// in LINSTOR. Otherwise a user that matches no grant has no role.
+func Resolve(grants []Grant, name string, groups []string) Principal {
 	if len(grants) == 0 {
-		return Who{Name: name, Role: Administrator}
+		return Principal{Name: name, Role: Administrator}
 	}
-	wanted := []string{name}
+	candidates := []string{name}
 	for _, g := range groups {
-		wanted = append(wanted, "@"+g)
+		candidates = append(candidates, "@"+g)
 	}
-	for _, w := range append(wanted, "*") {
+	for _, w := range append(candidates, "*") {
 		for _, g := range grants {
 			if strings.EqualFold(g.Name, w) {
-				return Who{Name: name, Role: g.Role, Groups: g.Groups}
+				return Principal{Name: name, Role: g.Role, Groups: g.Groups}
 			}
 		}
 	}
-	return Who{Name: name}
+	return Principal{Name: name}
 }

@@ -1,14 +1,14 @@
 package authz
 
-// Mode is what callers have to show.
+// Mode selects the credentials that callers must present.
 type Mode string
 
-// The modes. Zero asks for credentials.
+// Authentication modes. The zero value requires credentials.
 const (
-	// ByToken takes a token, and also a certificate or a password where these are set up.
+	// ByToken accepts tokens, and also client certificates or passwords if they are configured.
 	ByToken Mode = "token"
-	// ByCertificate takes nobody without a certificate, and nothing over plain HTTP.
+	// ByCertificate requires a client certificate and rejects plain HTTP.
 	ByCertificate Mode = "certificate"
-	// Open lets everybody do everything.
+	// Open disables authentication and authorization.
 	Open Mode = "open"
 )

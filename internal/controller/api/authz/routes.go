@@ -5,28 +5,28 @@ import (
 	"strings"
 )
 
-// need is what a call takes.
-type need int
+// accessLevel is the permission that an endpoint requires.
+type accessLevel int
 
 const (
-	// administrator comes first: what was forgotten in the table takes it.
-	administrator need = iota
+	// administrator is the zero value, so it applies to any route that is missing from the table.
+	administrator accessLevel = iota
 	provisioner
 	poolCreator
-	// operator is for what belongs to no resource group; operators who are limited to
-	// some may not do it.
+	// operator is for objects that belong to no resource group. Operators that are limited to resource groups
+	// are denied.
 	operator
-	// tenant is for what is in resource groups: an operator of theirs may do it.
+	// tenant is for objects in resource groups. An operator of those groups is allowed.
 	tenant
 	reader
 	public
 )
 
-// role is the lowest role that may make a call.
-func (n need) role() Role {
+// role returns the lowest role that satisfies the access level.
+func (n accessLevel) role() Role {
 	switch n {
 	case public:
-		return Nobody
+		return NoRole
 	case reader:
 		return Reader
 	case tenant, operator:
@@ -39,8 +39,8 @@ func (n need) role() Role {
 	return Administrator
 }
 
-// needs has a row for every call: what it takes, its methods and its path.
-const needs = `
+// routeTable lists the access level, the methods and the path of every endpoint.
+const routeTable = `
 public        GET                  /health
 public        GET                  /v1/controller/version
 public        POST                 /v1/internal/backups/requestPrevSnap
@@ -274,52 +274,53 @@ administrator POST                 /v1/storage-pool-definitions
 administrator PUT,DELETE           /v1/storage-pool-definitions/{storagepool}
 `
 
-// words are the needs as the table writes them.
-var words = map[string]need{"public": public, "reader": reader, "tenant": tenant, "operator": operator,
+// levelsByName maps the names used in routeTable to access levels.
+var levelsByName = map[string]accessLevel{"public": public, "reader": reader, "tenant": tenant, "operator": operator,
 	"pool-creator": poolCreator, "provisioner": provisioner, "administrator": administrator}
 
-// table is needs by route, such as "PUT /v1/nodes/{node}".
-var table = readTable()
+// levelsByRoute maps a route such as "PUT /v1/nodes/{node}" to its access level.
+var levelsByRoute = parseRouteTable()
 
-func readTable() map[string]need {
-	out := map[string]need{}
-	for line := range strings.Lines(needs) {
+func parseRouteTable() map[string]accessLevel {
+	out := map[string]accessLevel{}
+	for line := range strings.Lines(routeTable) {
 		row := strings.Fields(line)
 		if len(row) == 0 {
 			continue
 		}
 		for method := range strings.SplitSeq(row[1], ",") {
-			out[method+" "+row[2]] = words[row[0]]
+			out[method+" "+row[2]] = levelsByName[row[0]]
 		}
 	}
 	return out
 }
 
-func needOf(route string) need { return table[route] }
+func requiredLevel(route string) accessLevel { return levelsByRoute[route] }
 
-// Meant is the route whose role a request takes: to list external files with their content is to
-// read each of them, and there may be passwords in them.
-func Meant(route string, query url.Values) string {
+// EffectiveRoute returns the route by which a request is authorized. Listing external files with their
+// content is equivalent to reading each file, and the files may contain passwords.
+func EffectiveRoute(route string, query url.Values) string {
 	content := strings.ToLower(query.Get("content"))
-	if route == "GET /v1/files" && content != "" && content != "false" && content != "0" {
+	withContent := content != "" && content != "false" && content != "0"
+	if route == "GET /v1/files" && withContent {
 		return "GET /v1/files/{file}"
 	}
 	return route
 }
 
-// IsPublic tells whether a call takes no credentials.
-func IsPublic(route string) bool { return needOf(route) == public }
+// IsPublic reports whether a route can be used without credentials.
+func IsPublic(route string) bool { return requiredLevel(route) == public }
 
-// Changes tells whether a call is made to change something, and belongs in the audit log. LINSTOR
-// has reports for support made with GET.
-func Changes(route string) bool {
-	return needOf(route) < reader && (!strings.HasPrefix(route, "GET ") || strings.HasPrefix(route, "GET /v1/sos-report"))
+// IsMutating reports whether a route changes state and therefore belongs in the audit log. This includes the
+// SOS report routes, for which LINSTOR's API uses GET.
+func IsMutating(route string) bool {
+	return requiredLevel(route) < reader && (!strings.HasPrefix(route, "GET ") || strings.HasPrefix(route, "GET /v1/sos-report"))
 }
 
-// Routes lists the routes that have a row.
+// Routes returns all routes in the route table.
 func Routes() []string {
-	out := make([]string, 0, len(table))
-	for r := range table {
+	out := make([]string, 0, len(levelsByRoute))
+	for r := range levelsByRoute {
 		out = append(out, r)
 	}
 	return out

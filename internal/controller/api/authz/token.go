@@ -7,20 +7,20 @@ import (
 	"strings"
 )
 
-// TokenBytes is how many random bytes a token is made of.
+// TokenBytes is the number of random bytes in a token.
 const TokenBytes = 32
 
-// tokenPrefix makes tokens recognisable where they lie about.
+// tokenPrefix makes a token recognizable, for example when it has leaked.
 const tokenPrefix = "hft_"
 
-// Token is the text of a token that is made of random bytes.
+// Token encodes random bytes as a token.
 func Token(random []byte) string { return tokenPrefix + base64.RawURLEncoding.EncodeToString(random) }
 
-// IsToken tells whether a text looks like a token of ours.
+// IsToken reports whether text looks like a Holdfast token.
 func IsToken(text string) bool { return strings.HasPrefix(text, tokenPrefix) }
 
-// HashToken is what is kept of a token. A plain hash is enough: what is hashed cannot be
-// guessed.
+// HashToken returns the hash that is stored in place of a token. A plain hash is sufficient because tokens
+// cannot be guessed.
 func HashToken(token string) string {
 	sum := sha256.Sum256([]byte(token))
 	return hex.EncodeToString(sum[:])

@@ -9,34 +9,35 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 )
 
-// heardLength is how much of a request's body the audit log looks at. What is longer is
-// not shown: without its end it cannot be understood, nor its secrets found.
-const heardLength = 16 << 10
+// maxAuditBody is the number of request body bytes that are captured for the audit log. A longer body is
+// omitted, because a truncated body cannot be parsed to find its secrets.
+const maxAuditBody = 16 << 10
 
-// longestPath is how much of a call's address the audit log shows.
-const longestPath = 2 << 10
+// maxAuditPath is the number of bytes of the request URI that are logged.
+const maxAuditPath = 2 << 10
 
-// heard keeps the beginning of a body that somebody else reads.
-type heard struct {
+// bodyRecorder captures the start of a request body while the handler reads it.
+type bodyRecorder struct {
 	io.ReadCloser
 	text []byte
 }
 
-func (h *heard) Read(p []byte) (int, error) {
-	n, err := h.ReadCloser.Read(p)
-	h.text = append(h.text, p[:min(n, heardLength-len(h.text))]...)
+func (b *bodyRecorder) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.text = append(b.text, p[:min(n, maxAuditBody-len(b.text))]...)
 	return n, err
 }
 
-// attend notes a call that is made to change something, once it is over.
-func (s *Server) attend(r *http.Request, pattern string) (end func(r *http.Request, status int)) {
-	if !authz.Changes(pattern) || dryRun(r) {
+// startAudit returns a function that writes the audit log entry of a mutating request once the request has
+// finished.
+func (s *Server) startAudit(r *http.Request, pattern string) (end func(r *http.Request, status int)) {
+	if !authz.IsMutating(pattern) || isDryRun(r) {
 		return func(*http.Request, int) {}
 	}
-	body := &heard{ReadCloser: r.Body}
+	body := &bodyRecorder{ReadCloser: r.Body}
 	r.Body = body
 	path := r.URL.RequestURI()
-	path = path[:min(len(path), longestPath)]
+	path = path[:min(len(path), maxAuditPath)]
 	return func(r *http.Request, status int) {
 		who := caller(r)
 		e := v1.AuditEntry{Time: s.cfg.Now().UTC(), User: who.String(), Role: who.Role.String(), Address: r.RemoteAddr,
@@ -44,6 +45,6 @@ func (s *Server) attend(r *http.Request, pattern string) (end func(r *http.Reque
 		if s.cfg.Audit != nil {
 			s.cfg.Audit(e)
 		}
-		s.streams.tell(e)
+		s.streams.publishAudit(e)
 	}
 }

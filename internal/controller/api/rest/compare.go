@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// compare says what the nodes would do by the definitions as they are.
+// compare returns the steps that each node would perform to apply the current definitions.
 func (s *Server) compare(r *http.Request) (any, error) {
 	out := v1.Comparison{SafeMode: s.cfg.Engine.World().ControllerStatus().SafeModeReason, Nodes: []v1.NodePlan{}}
 	for _, c := range s.cfg.Compare(r.Context()) {
@@ -22,38 +22,39 @@ func (s *Server) compare(r *http.Request) (any, error) {
 	return out, nil
 }
 
-// refuseUnseen refuses where nobody can know what a node would do, and tells whether it has.
-func (s *Server) refuseUnseen(w http.ResponseWriter, r *http.Request, mask v1.Code) bool {
-	var silent []string
+// rejectIfUnreachable writes an error response if any node cannot report its planned steps. It reports
+// whether it rejected the request.
+func (s *Server) rejectIfUnreachable(w http.ResponseWriter, r *http.Request, mask v1.Code) bool {
+	var unreachableNodes []string
 	for _, c := range s.cfg.Compare(r.Context()) {
 		if c.Err != nil {
-			silent = append(silent, c.Node)
+			unreachableNodes = append(unreachableNodes, c.Node)
 		}
 	}
-	if len(silent) == 0 {
+	if len(unreachableNodes) == 0 {
 		return false
 	}
-	s.fail(w, r, apierror.New(v1.FailNotConnected, "The nodes still get no orders.").
-		Because("it is not known what would change on %s, which cannot be asked", strings.Join(silent, ", ")).
-		Fix("Start their satellites and compare again; or agree unseen, with '--ignore-unreachable'."), mask)
+	s.fail(w, r, apierror.New(v1.FailNotConnected, "The controller remains in safe mode.").
+		Because("the changes on %s are unknown because the satellites cannot be reached", strings.Join(unreachableNodes, ", ")).
+		Fix("Start the satellites and compare again, or confirm without them by using '--ignore-unreachable'."), mask)
 	return true
 }
 
-// agree lets nodes get orders again that were held back. With the parameter 'unseen' that includes
-// nodes that could not say what they would do.
-func (s *Server) agree(w http.ResponseWriter, r *http.Request) {
+// leaveSafeMode makes the controller resume sending instructions to the nodes. It fails if a node cannot
+// report its planned steps, unless the ignore_unreachable parameter is set.
+func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskModify
-	switch why := s.cfg.Engine.World().ControllerStatus().SafeModeReason; {
-	case why == "":
-		s.done(w, r, mask, apicall.Info(v1.WarnNoEffect, "The nodes get their orders already; nothing was done."))
-	case r.URL.Query().Get("ignore_unreachable") != "true" && s.refuseUnseen(w, r, mask):
-	case dryRun(r):
-		s.done(w, r, mask, apicall.Info(v1.Modified, "The nodes would get orders again."))
+	switch reason := s.cfg.Engine.World().ControllerStatus().SafeModeReason; {
+	case reason == "":
+		s.respondDone(w, r, mask, apicall.Info(v1.WarnNoEffect, "The controller is not in safe mode; nothing was changed."))
+	case r.URL.Query().Get("ignore_unreachable") != "true" && s.rejectIfUnreachable(w, r, mask):
+	case isDryRun(r):
+		s.respondDone(w, r, mask, apicall.Info(v1.Modified, "The controller would leave safe mode."))
 	default:
 		if err := s.cfg.Engine.LeaveSafeMode(r.Context(), actor(r)); err != nil {
 			s.fail(w, r, err, mask)
 			return
 		}
-		s.done(w, r, mask, apicall.Info(v1.Modified, "The nodes get orders again, by the definitions as they are."))
+		s.respondDone(w, r, mask, apicall.Info(v1.Modified, "The controller has left safe mode and is applying the current definitions to the nodes."))
 	}
 }

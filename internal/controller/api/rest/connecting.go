@@ -11,19 +11,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// connectPatience is how long a change waits for satellites that are about to be online. After a start or
-// a takeover of the controller, a satellite with many volumes takes seconds for its first report.
-const connectPatience = 15 * time.Second
+// connectTimeout is how long a change waits for satellites that are about to come online. After a controller
+// start or failover, a satellite with many volumes takes several seconds to send its first report.
+const connectTimeout = 15 * time.Second
 
-// tooEarly tells whether a change was refused for lack of nodes while satellites were still connecting.
-func tooEarly(w *model.World, err error) bool {
+// failedWhileConnecting reports whether a change was rejected for a lack of online nodes while satellites
+// were still connecting.
+func failedWhileConnecting(w *model.World, err error) bool {
 	f, ok := apierror.As(err)
-	return ok && (f.Code.Number() == v1.FailNotEnoughNodes.Number() || f.Code.Number() == v1.FailNotConnected.Number()) && connecting(w)
+	if !ok {
+		return false
+	}
+	nodesMissing := f.Code.Number() == v1.FailNotEnoughNodes.Number() || f.Code.Number() == v1.FailNotConnected.Number()
+	return nodesMissing && anyConnecting(w)
 }
 
-// connecting tells whether a satellite has greeted the controller and has not reported yet, or was
-// let go only because the controller had no lease for a moment.
-func connecting(w *model.World) bool {
+// anyConnecting reports whether a satellite has completed the handshake but has not sent its first report, or
+// was disconnected only because the controller briefly lost its lease.
+func anyConnecting(w *model.World) bool {
 	for st := range w.NodeStatus.All {
 		if st.State == model.ConnConnected || st.State == model.ConnOffline && strings.HasSuffix(st.Reason, engine.ErrLeaseExpired.Error()) {
 			return w.ControllerStatus().SafeModeReason == ""
@@ -32,9 +37,9 @@ func connecting(w *model.World) bool {
 	return false
 }
 
-// awaitConnected waits until no satellite is connecting, or for connectPatience.
+// awaitConnected waits until no satellite is connecting, for at most connectTimeout.
 func (s *Server) awaitConnected(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, connectPatience)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !connecting(w) }) // the second try names who is still missing
+	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !anyConnecting(w) }) // the retry reports any missing nodes
 }

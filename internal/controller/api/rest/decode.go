@@ -16,12 +16,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// maxBody bounds a request's body; the values of a key-value store are the largest.
+// maxBody limits the size of a request body. The largest bodies are key-value store values.
 const maxBody = 8 << 20
 
 var wildcard = regexp.MustCompile(`\{([^}.]+)(?:\.\.\.)?\}`)
 
-func request(r *http.Request, pattern string) *routes.Request {
+func newRequest(r *http.Request, pattern string) *routes.Request {
 	out := &routes.Request{Path: map[string]string{}, Query: r.URL.Query()}
 	for _, m := range wildcard.FindAllStringSubmatch(pattern, -1) {
 		out.Path[m[1]] = r.PathValue(m[1])
@@ -29,48 +29,48 @@ func request(r *http.Request, pattern string) *routes.Request {
 	return out
 }
 
-// decode reads a body strictly: an unknown or mistyped field is the user's error. Numbers,
-// booleans and texts are taken in either form, as upstream does; see conform.
+// decode parses a request body strictly: an unknown or mistyped field is a client error. As in LINSTOR,
+// numbers, booleans and strings are accepted both quoted and unquoted; see coerce.
 func decode(r *http.Request, into any, optional bool) error {
 	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
 	if err != nil {
-		return parseFault("The request's body could not be read.", err, "")
+		return parseError("Cannot read the request body.", err, "")
 	}
 	data = bytes.TrimSpace(data)
 	if len(data) == 0 || bytes.Equal(data, []byte("null")) {
 		if optional || bytes.Equal(data, []byte("null")) {
 			return nil
 		}
-		return parseFault("The request has no body.", errors.New("a JSON document is required"), "Send the object as JSON.")
+		return parseError("The request has no body.", errors.New("a JSON document is required"), "Send the object as JSON.")
 	}
-	err = strict(data, into)
+	err = decodeStrict(data, into)
 	var typ *json.UnmarshalTypeError
 	if errors.As(err, &typ) {
-		if data, wrong := conform(data, reflect.TypeOf(into)); wrong == nil {
-			err = strict(data, into)
+		if data, coerceErr := coerce(data, reflect.TypeOf(into)); coerceErr == nil {
+			err = decodeStrict(data, into)
 		}
 	}
 	if err != nil {
-		return explain(err)
+		return explainDecodeError(err)
 	}
 	return nil
 }
 
-var errMore = errors.New("there is more behind the first document")
+var errTrailingData = errors.New("unexpected data after the first JSON document")
 
-func strict(data []byte, into any) error {
+func decodeStrict(data []byte, into any) error {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(into); err != nil {
 		return err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return errMore
+		return errTrailingData
 	}
 	return nil
 }
 
-func parseFault(message string, err error, fix string) *apierror.Error {
+func parseError(message string, err error, fix string) *apierror.Error {
 	f := apierror.New(v1.APICallParseError, "%s", message).Because("%v", err)
 	if fix != "" {
 		f.Fix("%s", fix)
@@ -78,38 +78,38 @@ func parseFault(message string, err error, fix string) *apierror.Error {
 	return f
 }
 
-// explain names the field, the cause and the correction of a decoding error.
-func explain(err error) error {
+// explainDecodeError converts a decoding error to an API error with the field, the cause and a correction.
+func explainDecodeError(err error) error {
 	var typ *json.UnmarshalTypeError
 	var syn *json.SyntaxError
 	switch {
-	case errors.Is(err, errMore):
-		return parseFault("The request's body is not one JSON document.", err, "Send one document.")
+	case errors.Is(err, errTrailingData):
+		return parseError("The request body is not a single JSON document.", err, "Send one document.")
 	case errors.As(err, &typ):
 		field := typ.Field
 		if field == "" {
 			field = "body"
 		}
-		return parseFault(fmt.Sprintf("Field '%s' has the wrong type.", field),
-			fmt.Errorf("it is a JSON %s", typ.Value), "Send "+article(typ.Type.Kind().String())+".").Detail("%v", err)
+		return parseError(fmt.Sprintf("Field '%s' has the wrong type.", field),
+			fmt.Errorf("it is a JSON %s", typ.Value), "Send "+describeKind(typ.Type.Kind().String())+".").Detail("%v", err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return parseFault("The request's body is not valid JSON.", errors.New("it ends too early"), "Correct the JSON.")
+		return parseError("The request body is not valid JSON.", errors.New("unexpected end of input"), "Correct the JSON.")
 	case errors.As(err, &syn):
-		return parseFault("The request's body is not valid JSON.", fmt.Errorf("%w (at byte %d)", err, syn.Offset), "Correct the JSON.")
+		return parseError("The request body is not valid JSON.", fmt.Errorf("%w (at byte %d)", err, syn.Offset), "Correct the JSON.")
 	}
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
-		return parseFault("Unknown field "+name+" in the request.", errors.New("the call has no such field"),
-			"Check the spelling, or leave it out.").Detail("%v", err)
+		return parseError("Unknown field "+name+" in the request.", errors.New("the endpoint has no such field"),
+			"Check the spelling, or omit the field.").Detail("%v", err)
 	}
-	return parseFault("The request's body cannot be understood.", err, "Compare it with the API's documentation.")
+	return parseError("Cannot parse the request body.", err, "Compare it with the API documentation.")
 }
 
-func article(kind string) string {
+func describeKind(kind string) string {
 	switch kind {
 	case "bool":
 		return "true or false"
 	case "int", "int32", "int64":
-		return "a whole number"
+		return "an integer"
 	case "float64":
 		return "a number"
 	case "slice":

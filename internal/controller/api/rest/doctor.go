@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Diagnose asks all nodes of a resource and says what is wrong with it.
+// Diagnose inspects all nodes of a resource and returns the problems found.
 func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Definition) v1.Diagnosis {
-	told := map[string]repair.Inspection{}
+	inspections := map[string]repair.Inspection{}
 	for node, in := range link.Inspect(ctx, s.Peer, s.Fence(), d.Name, repair.NodesToInspect(w, d.Name)) {
 		t := repair.Inspection{Response: in.Response}
 		if in.Err != nil {
@@ -26,26 +26,26 @@ func Diagnose(ctx context.Context, s Satellites, w *model.World, d *model.Defini
 		if _, online := s.Peer(node); in.Err != nil && !online {
 			t.Failure = describe.OfflineReason(w, node)
 		}
-		told[node] = t
+		inspections[node] = t
 	}
-	return repair.Diagnose(w, d, told)
+	return repair.Diagnose(w, d, inspections)
 }
 
-// looksAfter tells whether the doctor has something to say about a definition: one that
-// nobody has placed yet and that has no layers is only a name.
-func looksAfter(d *model.Definition) bool {
+// isDiagnosable reports whether the doctor can examine a resource definition. A definition that has never
+// been placed has no layers and is only a name.
+func isDiagnosable(d *model.Definition) bool {
 	exists := d.Deleting == nil || d.Rollback != nil
 	return exists && len(d.Stack) > 0
 }
 
-// doctorAll asks only about the resources of which something is reported: with many
-// of them, asking about each would take long.
+// doctorAll diagnoses all resources. It inspects the nodes only for resources with a reported problem,
+// because inspecting every resource would be slow in a large cluster.
 func (s *Server) doctorAll(r *http.Request) (any, error) {
 	w := s.cfg.Engine.World()
 	filter := routes.NameFilter(&routes.Request{Query: r.URL.Query()}, "resources")
 	out := []v1.Diagnosis{}
 	for d := range w.Definitions.All {
-		if !looksAfter(d) || !filter.Has(d.Name) {
+		if !isDiagnosable(d) || !filter.Has(d.Name) {
 			continue
 		}
 		if repair.LooksHealthy(w, d.Name) {
@@ -57,7 +57,7 @@ func (s *Server) doctorAll(r *http.Request) (any, error) {
 	return out, nil
 }
 
-// definition finds the definition that a call is about.
+// definition returns the resource definition named in the request path.
 func (s *Server) definition(r *http.Request) (*model.Definition, error) {
 	n := r.PathValue("resource")
 	if d, ok := s.cfg.Engine.World().Definitions.Get(n); ok {
@@ -66,16 +66,16 @@ func (s *Server) definition(r *http.Request) (*model.Definition, error) {
 	return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 }
 
-// replicated finds the definition whose nodes are to be joined.
-func (s *Server) replicated(r *http.Request) (*model.Definition, error) {
+// replicatedDefinition is like definition but rejects a resource that is not replicated.
+func (s *Server) replicatedDefinition(r *http.Request) (*model.Definition, error) {
 	d, err := s.definition(r)
 	if err != nil {
 		return nil, err
 	}
 	if !replica.IsReplicated(d) {
 		return nil, apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated.", d.Name).
-			Because("its layers have no DRBD, so there are no nodes that could fall out with each other").
-			Fix("See 'resource list' for how it is.").Ref("RscDfn", d.Name)
+			Because("it has no DRBD layer, so there are no replicas that could diverge").
+			Fix("Use 'resource list' to see its state.").Ref("RscDfn", d.Name)
 	}
 	return d, nil
 }
@@ -90,23 +90,23 @@ func (s *Server) doctorOne(r *http.Request) (any, error) {
 
 const doctorMask = v1.MaskResourceDefinition | v1.MaskModify
 
-func (s *Server) doctorOrder(w http.ResponseWriter, r *http.Request) {
+func (s *Server) doctorRepair(w http.ResponseWriter, r *http.Request) {
 	var in v1.DoctorRequest
 	if err := decode(r, &in, false); err != nil {
 		s.fail(w, r, err, doctorMask)
 		return
 	}
-	d, err := s.replicated(r)
+	d, err := s.replicatedDefinition(r)
 	if err != nil {
 		s.fail(w, r, err, doctorMask)
 		return
 	}
-	found := Diagnose(r.Context(), s.cfg.Satellites, s.cfg.Engine.World(), d)
+	diagnosis := Diagnose(r.Context(), s.cfg.Satellites, s.cfg.Engine.World(), d)
 	rt := routes.Route{Method: r.Method, Mask: doctorMask, Write: func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
-		return repair.Apply(tx, d, found, in)
+		return repair.Apply(tx, d, diagnosis, in)
 	}}
 	req := &routes.Request{Query: r.URL.Query()}
-	if dryRun(r) {
+	if isDryRun(r) {
 		s.preview(w, r, rt, req)
 		return
 	}
@@ -115,5 +115,5 @@ func (s *Server) doctorOrder(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, doctorMask)
 		return
 	}
-	s.answer(w, http.StatusOK, doctorMask, rcs)
+	s.respondRCs(w, http.StatusOK, doctorMask, rcs)
 }

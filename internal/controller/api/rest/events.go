@@ -8,24 +8,25 @@ import (
 	"sync"
 
 	v1 "github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// event is one event of a stream. A newer one with the same key replaces one that has
-// not been sent yet, where key is not empty.
+// event is a server-sent event. If key is not empty, a newer event replaces an unsent event with the same
+// key.
 type event struct {
 	key  string
 	name string
 	data any
 }
 
-// stream is what one client has yet to be sent. The engine's writer adds to it and
-// must never wait for a client that reads slowly.
+// stream queues the events for one client. The engine's writer appends to it and must never block on a slow
+// client.
 type stream struct {
 	mu      sync.Mutex
 	pending []event
-	news    chan struct{}
+	wake    chan struct{}
 }
 
 func (s *stream) add(events []event) {
@@ -33,21 +34,21 @@ func (s *stream) add(events []event) {
 		return
 	}
 	s.mu.Lock()
-	at := map[string]int{}
+	index := map[string]int{}
 	for i, e := range s.pending {
-		at[e.key] = i
+		index[e.key] = i
 	}
 	for _, e := range events {
-		if i, ok := at[e.key]; ok && e.key != "" {
+		if i, ok := index[e.key]; ok && e.key != "" {
 			s.pending[i] = e
 			continue
 		}
-		at[e.key] = len(s.pending)
+		index[e.key] = len(s.pending)
 		s.pending = append(s.pending, e)
 	}
 	s.mu.Unlock()
 	select {
-	case s.news <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default:
 	}
 }
@@ -60,7 +61,7 @@ func (s *stream) take() []event {
 	return out
 }
 
-// streams are the clients that listen to events.
+// streams holds the clients that are subscribed to events.
 type streams struct {
 	mu        sync.Mutex
 	promotion map[*stream]bool
@@ -75,12 +76,12 @@ func newStreams() *streams {
 	return &streams{promotion: map[*stream]bool{}, nodes: map[*stream]bool{}, audit: map[*stream]bool{}, targets: map[*stream]bool{}, ended: make(chan struct{})}
 }
 
-// EndStreams ends all streams of events, so that the server can stop.
+// EndStreams closes all event streams so that the server can shut down.
 func (s *Server) EndStreams() { s.streams.end.Do(func() { close(s.streams.ended) }) }
 
-// notice turns a change of the state into events. It is called by the engine's writer
-// and does nothing while nobody listens.
-func (h *streams) notice(old, now *model.World, t model.Touched) {
+// onChange converts a state change to events. It runs in the engine's writer and does nothing if there are no
+// subscribers.
+func (h *streams) onChange(old, now *model.World, t model.Touched) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.promotion) > 0 {
@@ -103,8 +104,8 @@ func (h *streams) notice(old, now *model.World, t model.Touched) {
 	}
 }
 
-// tell sends an entry of the audit log to those who listen to it.
-func (h *streams) tell(e v1.AuditEntry) {
+// publishAudit sends an audit log entry to its subscribers.
+func (h *streams) publishAudit(e v1.AuditEntry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for s := range h.audit {
@@ -114,23 +115,31 @@ func (h *streams) tell(e v1.AuditEntry) {
 
 func mayPromote(w *model.World, definition, node string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
-	return ok && st.DRBD != nil && st.DRBD.MayPromote != nil && *st.DRBD.MayPromote && w.Online(node)
+	if !ok || st.DRBD == nil || st.DRBD.MayPromote == nil {
+		return false
+	}
+	return *st.DRBD.MayPromote && w.Online(node)
 }
 
-// promotions are the events for the replicas that can be promoted now or no longer.
+// promotions returns the events for replicas that have become promotable or are no longer promotable.
 func promotions(old, now *model.World, t model.Touched) []event {
 	var out []event
 	seen := map[string]bool{}
 	compare := func(r *model.Resource) {
 		key := model.Key(r.Definition, r.Node)
-		_, stays := now.Resources.Get(r.Definition, r.Node)
-		_, was := old.Resources.Get(r.Definition, r.Node)
-		may := stays && mayPromote(now, r.Definition, r.Node)
-		if seen[key] || was && stays && may == mayPromote(old, r.Definition, r.Node) || !was && !may || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
+		_, exists := now.Resources.Get(r.Definition, r.Node)
+		_, existed := old.Resources.Get(r.Definition, r.Node)
+		promotable := exists && mayPromote(now, r.Definition, r.Node)
+		unchanged := existed && exists && promotable == mayPromote(old, r.Definition, r.Node)
+		newAndNotPromotable := !existed && !promotable
+		if unchanged || newAndNotPromotable {
+			return
+		}
+		if seen[key] || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 			return
 		}
 		seen[key] = true
-		out = append(out, promotion(r, may))
+		out = append(out, promotion(r, promotable))
 	}
 	for _, w := range []*model.World{old, now} {
 		for _, name := range t.Definitions {
@@ -145,61 +154,62 @@ func promotions(old, now *model.World, t model.Touched) []event {
 	return out
 }
 
-func promotion(r *model.Resource, may bool) event {
+func promotion(r *model.Resource, promotable bool) event {
 	return event{key: model.Key(r.Definition, r.Node), name: "may-promote-change",
-		data: v1.EventMayPromoteChange{ResourceName: r.Definition, NodeName: r.Node, MayPromote: may}}
+		data: v1.EventMayPromoteChange{ResourceName: r.Definition, NodeName: r.Node, MayPromote: promotable}}
 }
 
-// nodeEvents are the events for nodes that were made, changed or removed.
+// nodeEvents returns the events for nodes that were created, modified or deleted.
 func nodeEvents(old, now *model.World, t model.Touched) []event {
 	var out []event
 	for key := range t.Nodes {
-		was, had := old.Nodes.Get(key)
-		is, has := now.Nodes.Get(key)
+		before, existed := old.Nodes.Get(key)
+		after, exists := now.Nodes.Get(key)
 		switch {
-		case had && !has:
-			out = append(out, event{name: "node-delete", data: v1.EventNode{Node: rendered(old, was)}})
-		case !had && has:
-			out = append(out, event{name: "node-create", data: v1.EventNode{Node: rendered(now, is)}})
-		case had && has && was != is:
-			out = append(out, event{name: nodeChange(was, is), data: nodeData(old, now, was, is)})
+		case existed && !exists:
+			out = append(out, event{name: "node-delete", data: v1.EventNode{Node: renderNode(old, before)}})
+		case !existed && exists:
+			out = append(out, event{name: "node-create", data: v1.EventNode{Node: renderNode(now, after)}})
+		case existed && exists && before != after:
+			out = append(out, event{name: nodeChange(before, after), data: nodeData(old, now, before, after)})
 		}
 	}
 	return out
 }
 
-func nodeChange(was, is *model.Node) string {
+func nodeChange(before, after *model.Node) string {
+	wasOut, isOut := before.Evacuating || before.Evicted, after.Evacuating || after.Evicted
 	switch {
-	case !was.Evacuating && is.Evacuating:
+	case !before.Evacuating && after.Evacuating:
 		return "node-evacuate"
-	case !was.Evicted && is.Evicted:
+	case !before.Evicted && after.Evicted:
 		return "node-evicted"
-	case (was.Evacuating || was.Evicted) && !is.Evacuating && !is.Evicted:
+	case wasOut && !isOut:
 		return "node-restored"
 	}
 	return "node-modified"
 }
 
-func nodeData(old, now *model.World, was, is *model.Node) any {
-	if nodeChange(was, is) == "node-modified" {
-		return v1.EventNodeModified{OldNode: rendered(old, was), NewNode: rendered(now, is)}
+func nodeData(old, now *model.World, before, after *model.Node) any {
+	if nodeChange(before, after) == "node-modified" {
+		return v1.EventNodeModified{OldNode: renderNode(old, before), NewNode: renderNode(now, after)}
 	}
-	return v1.EventNode{Node: rendered(now, is)}
+	return v1.EventNode{Node: renderNode(now, after)}
 }
 
-func rendered(w *model.World, n *model.Node) *v1.Node {
+func renderNode(w *model.World, n *model.Node) *v1.Node {
 	out := render.Node(w, n)
 	return &out
 }
 
-// promotionEvents streams which replicas can be promoted; with Last-Event-ID: current
-// it begins with how all of them are.
+// promotionEvents streams changes in which replicas can be promoted. With the header "Last-Event-ID:
+// current", the stream starts with the current state of all replicas.
 func (s *Server) promotionEvents(w http.ResponseWriter, r *http.Request) {
-	var first func(*model.World) []event
+	var initial func(*model.World) []event
 	if strings.EqualFold(r.Header.Get("Last-Event-ID"), "current") {
-		first = allPromotions
+		initial = allPromotions
 	}
-	s.stream(w, r, s.streams.promotion, first)
+	s.stream(w, r, s.streams.promotion, initial)
 }
 
 func allPromotions(w *model.World) []event {
@@ -220,15 +230,15 @@ func (s *Server) auditEvents(w http.ResponseWriter, r *http.Request) {
 	s.stream(w, r, s.streams.audit, nil)
 }
 
-// stream sends events until the client goes or the server stops.
-func (s *Server) stream(w http.ResponseWriter, r *http.Request, group map[*stream]bool, first func(*model.World) []event) {
-	mine := &stream{news: make(chan struct{}, 1)}
+// stream sends events until the client disconnects or the server stops.
+func (s *Server) stream(w http.ResponseWriter, r *http.Request, group map[*stream]bool, initial func(*model.World) []event) {
+	sub := &stream{wake: make(chan struct{}, 1)}
 	s.streams.mu.Lock()
-	group[mine] = true
+	group[sub] = true
 	s.streams.mu.Unlock()
 	defer func() {
 		s.streams.mu.Lock()
-		delete(group, mine)
+		delete(group, sub)
 		s.streams.mu.Unlock()
 	}()
 	out := http.NewResponseController(w)
@@ -236,19 +246,20 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request, group map[*strea
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-cache")
 	w.WriteHeader(http.StatusOK)
-	if first != nil {
-		// What changes meanwhile is sent after it, so that the last word is the newest.
-		if sendEvents(w, first(s.cfg.Engine.World())) != nil {
+	if initial != nil {
+		// Changes that occur in the meantime are queued and sent afterwards, so the last event is always the
+		// newest.
+		if sendEvents(w, initial(s.cfg.Engine.World())) != nil {
 			return
 		}
 	}
 	for {
-		if sendEvents(w, mine.take()) != nil || out.Flush() != nil {
+		if sendEvents(w, sub.take()) != nil || out.Flush() != nil {
 			return
 		}
 		select {
-		case <-mine.news:
-			if !s.staysWelcome(r) {
+		case <-sub.wake:
+			if !s.isStillAuthenticated(r) {
 				return
 			}
 		case <-r.Context().Done():
@@ -259,13 +270,15 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request, group map[*strea
 	}
 }
 
-// staysWelcome tells whether who listens to a stream may still do so: a token may have been
-// withdrawn meanwhile. Passwords are not asked for again at the directory.
-func (s *Server) staysWelcome(r *http.Request) bool {
-	if _, _, password := r.BasicAuth(); password || s.cfg.Door == nil {
+// isStillAuthenticated reports whether the credentials of a subscriber are still valid, since its token may
+// have been revoked. Passwords are not verified against the directory again.
+func (s *Server) isStillAuthenticated(r *http.Request) bool {
+	_, password, basic := r.BasicAuth()
+	isDirectoryUser := basic && !authz.IsToken(password)
+	if isDirectoryUser || s.cfg.Authenticator == nil {
 		return true
 	}
-	_, err := s.cfg.Door.Admit(r, r.Pattern)
+	_, err := s.cfg.Authenticator.AuthenticateRoute(r, r.Pattern)
 	return err == nil
 }
 

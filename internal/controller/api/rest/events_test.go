@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// changed makes a change and gives the events that it leads to.
-func changed(w *model.World, change func(tx *model.Tx)) (*model.World, []event, []event) {
+// applyChange commits a change and returns the new World with the resulting promotion and node events.
+func applyChange(w *model.World, change func(tx *model.Tx)) (*model.World, []event, []event) {
 	tx := w.Begin(model.Env{})
 	change(tx)
 	touched := tx.Touched()
@@ -24,9 +24,9 @@ func status(may bool) *model.ResourceStatus {
 	return &model.ResourceStatus{Definition: "d", Node: "n", DRBD: &link.DRBDReport{MayPromote: &may}}
 }
 
-// TestPromotionEvents: one event for each change, and one when the replica is gone.
+// TestPromotionEvents expects one event for each change and one when the replica is deleted.
 func TestPromotionEvents(t *testing.T) {
-	w, _, nodes := changed(model.NewWorld(), func(tx *model.Tx) {
+	w, _, nodes := applyChange(model.NewWorld(), func(tx *model.Tx) {
 		tx.PutNode(&model.Node{Name: "n", Type: model.NodeSatellite})
 		tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline})
 		tx.PutDefinition(&model.Definition{Name: "d"})
@@ -36,35 +36,35 @@ func TestPromotionEvents(t *testing.T) {
 		t.Errorf("events of a new node: %+v", nodes)
 	}
 	steps := []struct {
-		what   string
+		name   string
 		change func(tx *model.Tx)
 		want   []bool
 	}{
-		{"it may be promoted", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
-		{"the same again", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, nil},
-		{"it may not", func(tx *model.Tx) { tx.SetResourceStatus(status(false)) }, []bool{false}},
-		{"it may again", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
-		{"its node is lost", func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOffline}) }, []bool{false}},
-		{"its node is back", func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline}) }, []bool{true}},
-		{"it is gone", func(tx *model.Tx) { tx.DeleteResource("d", "n") }, []bool{false}},
+		{"becomes promotable", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
+		{"unchanged", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, nil},
+		{"no longer promotable", func(tx *model.Tx) { tx.SetResourceStatus(status(false)) }, []bool{false}},
+		{"promotable again", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
+		{"node goes offline", func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOffline}) }, []bool{false}},
+		{"node comes back online", func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline}) }, []bool{true}},
+		{"replica deleted", func(tx *model.Tx) { tx.DeleteResource("d", "n") }, []bool{false}},
 	}
 	for _, s := range steps {
 		var got []event
-		w, got, _ = changed(w, s.change)
+		w, got, _ = applyChange(w, s.change)
 		if len(got) != len(s.want) {
-			t.Fatalf("%s: events are %+v, want %v", s.what, got, s.want)
+			t.Fatalf("%s: events are %+v, want %v", s.name, got, s.want)
 		}
 		for i, want := range s.want {
 			if e := got[i].data.(v1.EventMayPromoteChange); e.MayPromote != want || e.ResourceName != "d" || e.NodeName != "n" {
-				t.Errorf("%s: event is %+v, want %v", s.what, e, want)
+				t.Errorf("%s: event is %+v, want %v", s.name, e, want)
 			}
 		}
 	}
 }
 
-// TestNodeEvents: what happens to a node has names of its own.
+// TestNodeEvents checks the event name for each kind of node change.
 func TestNodeEvents(t *testing.T) {
-	w, _, _ := changed(model.NewWorld(), func(tx *model.Tx) { tx.PutNode(&model.Node{Name: "n"}) })
+	w, _, _ := applyChange(model.NewWorld(), func(tx *model.Tx) { tx.PutNode(&model.Node{Name: "n"}) })
 	for _, s := range []struct {
 		node model.Node
 		want string
@@ -75,16 +75,16 @@ func TestNodeEvents(t *testing.T) {
 		{model.Node{Name: "n", Evicted: true, Type: model.NodeSatellite}, "node-modified"},
 	} {
 		var got []event
-		w, _, got = changed(w, func(tx *model.Tx) { tx.PutNode(&s.node) })
+		w, _, got = applyChange(w, func(tx *model.Tx) { tx.PutNode(&s.node) })
 		if len(got) != 1 || got[0].name != s.want {
 			t.Errorf("events are %+v, want %s", got, s.want)
 		}
 	}
 }
 
-// TestStreamKeepsNewest: a slow client is sent the newest word on each replica.
+// TestStreamKeepsNewest checks that a slow client receives only the newest event for each replica.
 func TestStreamKeepsNewest(t *testing.T) {
-	s := &stream{news: make(chan struct{}, 1)}
+	s := &stream{wake: make(chan struct{}, 1)}
 	r := &model.Resource{Definition: "d", Node: "n"}
 	s.add([]event{promotion(r, true)})
 	s.add([]event{promotion(r, false)})
@@ -94,17 +94,20 @@ func TestStreamKeepsNewest(t *testing.T) {
 	}
 	const want = "event: may-promote-change\ndata: {\"resource_name\":\"d\",\"node_name\":\"n\",\"may_promote\":false}\n\n"
 	if out.Body.String() != want {
-		t.Errorf("the client is sent %q, want %q", out.Body.String(), want)
+		t.Errorf("the client received %q, want %q", out.Body.String(), want)
 	}
 }
 
-// TestTargetEvents: a target is told of when it changes or goes, and without its password.
+// TestTargetEvents checks that changing or deleting a target produces an event that does not contain the
+// password.
 func TestTargetEvents(t *testing.T) {
 	empty := model.NewWorld()
 	tx := empty.Begin(model.Env{})
 	tx.PutTarget(&model.Target{Kind: model.TargetISCSI, ID: "iqn", Password: "hush"})
-	made, same, gone := targetEvents(empty, tx.World), targetEvents(tx.World, tx.World), targetEvents(tx.World, empty)
-	if len(made) != 1 || made[0].name != "target-change" || len(same) > 0 || len(gone) != 1 || gone[0].name != "target-delete" || strings.Contains(fmt.Sprint(made), "hush") {
-		t.Errorf("made %v, unchanged %v, deleted %v", made, same, gone)
+	created, same, deleted := targetEvents(empty, tx.World), targetEvents(tx.World, tx.World), targetEvents(tx.World, empty)
+	createdOK := len(created) == 1 && created[0].name == "target-change" && !strings.Contains(fmt.Sprint(created), "hush")
+	deletedOK := len(deleted) == 1 && deleted[0].name == "target-delete"
+	if !createdOK || len(same) > 0 || !deletedOK {
+		t.Errorf("created %v, unchanged %v, deleted %v", created, same, deleted)
 	}
 }

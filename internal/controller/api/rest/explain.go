@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 )
 
-// explainResource says for each replica what is wanted, what is missing and why it
-// is not done yet.
+// explainResource returns, for each replica, the desired state, the outstanding work and the reason for the
+// delay.
 func (s *Server) explainResource(r *http.Request) (any, error) {
 	w, n := s.cfg.Engine.World(), r.PathValue("resource")
 	d, ok := w.Definitions.Get(n)
@@ -33,13 +33,13 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	rendered := render.Node(w, n)
 	out := []v1.Explanation{{Object: describe.NodeName(n.Name), Desired: "ONLINE", Observed: rendered.ConnectionStatus, Reason: rendered.ConnectionReason}}
 	for _, warning := range rendered.Warnings {
-		out = append(out, v1.Explanation{Object: describe.NodeName(n.Name), Observed: "a warning", Reason: warning})
+		out = append(out, v1.Explanation{Object: describe.NodeName(n.Name), Observed: "warning", Reason: warning})
 	}
 	for _, m := range []map[string][]string{rendered.UnsupportedLayers, rendered.UnsupportedProviders} {
 		for _, kind := range slices.Sorted(maps.Keys(m)) {
-			e, why := v1.Explanation{Object: kind, Missing: "not supported"}, m[kind]
-			if len(why) > 0 {
-				e.Reason = strings.Join(why, "; ")
+			e, reasons := v1.Explanation{Object: kind, Missing: "not supported"}, m[kind]
+			if len(reasons) > 0 {
+				e.Reason = strings.Join(reasons, "; ")
 			}
 			out = append(out, e)
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// snapshotExtents answers where a volume of a snapshot holds data or, with the query parameter base,
-// where it differs from that snapshot of the same resource.
+// snapshotExtents returns the allocated extents of a snapshot volume. With the query parameter base, it
+// returns the extents that differ from that snapshot of the same resource.
 func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 	w := s.cfg.Engine.World()
 	snap, volume, err := snapshotVolume(w, r, r.PathValue("snapshot"))
@@ -27,25 +27,25 @@ func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	err = apierror.New(v1.FailNotEnoughNodes, "Snapshot '%s' cannot be read.", snap.Name).
-		Because("no online node has it complete, together with the base if one is named").Fix("See 'snapshot list' and 'node list', or leave the base out.")
+	err = apierror.New(v1.FailNotEnoughNodes, "Cannot read snapshot '%s'.", snap.Name).
+		Because("no online node has a complete snapshot and, if specified, its base").Fix("See 'snapshot list' and 'node list', or omit the base.")
 	for _, n := range snap.Nodes {
 		peer, online := s.cfg.Satellites.Peer(n.Node)
 		device, complete := snapshotDevice(snap, n.Node, volume.Number)
 		req := wire.ExtentsRequest{Fence: s.cfg.Satellites.Fence(), Resource: snap.Definition, Snapshot: snap.Name,
 			Volume: wire.ShipVolume{Number: volume.Number, UUID: device.UUID, Pool: device.Pool}}
 		if base != nil {
-			earlier, ok := snapshotDevice(base, n.Node, volume.Number)
-			req.Volume.BaseSnapshot, req.Volume.BaseUUID, complete = base.Name, earlier.UUID, complete && ok && earlier.Pool == device.Pool
+			baseDevice, ok := snapshotDevice(base, n.Node, volume.Number)
+			req.Volume.BaseSnapshot, req.Volume.BaseUUID, complete = base.Name, baseDevice.UUID, complete && ok && baseDevice.Pool == device.Pool
 		}
 		if !online || !complete {
 			continue
 		}
 		got, failure := peer.Extents(r.Context(), req)
 		if failure == nil {
-			return aboveLayers(got, n.Stack, deviceBytes(w, snap, n, volume, got.SizeBytes)), nil
+			return userExtents(got, n.Stack, deviceBytes(w, snap, n, volume, got.SizeBytes)), nil
 		}
-		err = satelliteFault(n.Node, failure)
+		err = satelliteError(n.Node, failure)
 	}
 	return nil, err
 }
@@ -66,14 +66,15 @@ func snapshotVolume(w *model.World, r *http.Request, name string) (*model.Snapsh
 func snapshotDevice(snap *model.SnapshotDefinition, node string, number int) (model.SnapshotDevice, bool) {
 	n, ok := snap.On(node)
 	i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == number })
-	if !ok || i < 0 || n.Created == nil || n.Incoming || n.Deleting != nil {
+	complete := n.Created != nil && !n.Incoming && n.Deleting == nil
+	if !ok || i < 0 || !complete {
 		return model.SnapshotDevice{}, false
 	}
 	return n.Devices[i], true
 }
 
-// deviceBytes is the size of the device that users see, or slightly more. Pools round sizes up, and users
-// may have written to what they got beyond the volume definition's size.
+// deviceBytes returns the size of the user-visible device, or slightly more. Storage pools round sizes up,
+// and users may have written beyond the size of the volume definition.
 func deviceBytes(w *model.World, snap *model.SnapshotDefinition, n model.SnapshotNode, volume model.SnapshotVolume, backing int64) int64 {
 	if !slices.Contains(n.Stack, v1.LayerTypeDrbd) {
 		return backing
@@ -89,10 +90,10 @@ func deviceBytes(w *model.World, snap *model.SnapshotDefinition, n model.Snapsho
 	return max(net, volume.SizeKiB) * 1024
 }
 
-// aboveLayers turns extents of the backing device into extents of the device that users see, which has
-// size bytes. DRBD keeps offsets, and its metadata at the end.
-// Other layers shift data or hold it back, so that the whole volume counts.
-func aboveLayers(backing v1.SnapshotExtents, stack []v1.LayerType, size int64) v1.SnapshotExtents {
+// userExtents converts extents of the backing device to extents of the user-visible device, which has the
+// given size. DRBD preserves offsets and stores its metadata at the end. Other layers shift or cache data, so
+// for them the entire volume is returned.
+func userExtents(backing v1.SnapshotExtents, stack []v1.LayerType, size int64) v1.SnapshotExtents {
 	if slices.ContainsFunc(stack, func(l v1.LayerType) bool { return l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage }) {
 		return v1.SnapshotExtents{SizeBytes: size, Extents: []v1.Extent{{Length: size}}}
 	}

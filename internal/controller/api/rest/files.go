@@ -13,47 +13,48 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Files has nodes keep their external files.
+// Files deploys external files to the nodes.
 type Files interface {
-	// Settle tells the nodes what has changed, and answers what is not as it shall be.
+	// Settle sends pending changes to the nodes and returns a message for each file that is not in its
+	// desired state.
 	Settle(ctx context.Context) []v1.ApiCallRc
-	// Look asks a node how a file is there.
-	Look(ctx context.Context, peer link.Peer, f wire.ExternalFile) (wire.FileState, error)
+	// Inspect returns the state of a file on a node.
+	Inspect(ctx context.Context, peer link.Peer, f wire.ExternalFile) (wire.FileState, error)
 }
 
-// filePath is the path that a call is about. Some clients leave out its first slash.
+// filePath returns the file path in a request. Some clients omit the leading slash.
 func filePath(r *http.Request) string { return "/" + strings.TrimLeft(r.PathValue("file"), "/") }
 
-// filesTold tells the nodes what a call has changed about a file, and answers what they say.
-func (s *Server) filesTold(r *http.Request) []v1.ApiCallRc {
+// deployFileChange sends the changes to the nodes and returns their messages for the file in the request.
+func (s *Server) deployFileChange(r *http.Request) []v1.ApiCallRc {
 	path := filePath(r)
 	return slices.DeleteFunc(s.cfg.Files.Settle(r.Context()), func(rc v1.ApiCallRc) bool { return rc.ObjRefs["ExtFile"] != path })
 }
 
-// look asks the node of a call how a file is there.
-func (s *Server) look(r *http.Request, f wire.ExternalFile) (wire.FileState, error) {
+// inspectFile returns the state of a file on the node named in the request.
+func (s *Server) inspectFile(r *http.Request, f wire.ExternalFile) (wire.FileState, error) {
 	n, err := s.node(r)
 	if err != nil {
 		return wire.FileState{}, err
 	}
 	peer, ok := s.cfg.Satellites.Peer(n.Name)
 	if !ok {
-		return wire.FileState{}, offline(s.cfg.Engine.World(), n.Name)
+		return wire.FileState{}, offlineError(s.cfg.Engine.World(), n.Name)
 	}
-	state, err := s.cfg.Files.Look(r.Context(), peer, f)
+	state, err := s.cfg.Files.Inspect(r.Context(), peer, f)
 	if err != nil {
-		return state, satelliteFault(n.Name, err)
+		return state, satelliteError(n.Name, err)
 	}
 	return state, nil
 }
 
-// fileCheck tells whether a node would take a file, which need not be known yet.
+// fileCheck reports whether a node would accept a file. The file does not have to exist yet.
 func (s *Server) fileCheck(r *http.Request) (any, error) {
 	path := filePath(r)
 	if f := name.CheckExternalFile(path); f != nil {
 		return nil, f
 	}
-	state, err := s.look(r, wire.ExternalFile{Path: path})
+	state, err := s.inspectFile(r, wire.ExternalFile{Path: path})
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func (s *Server) fileStatus(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.look(r, extfile.Wire(f))
+	state, err := s.inspectFile(r, extfile.Wire(f))
 	if err != nil {
 		return nil, err
 	}

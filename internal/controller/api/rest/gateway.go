@@ -15,25 +15,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// gatewayPath is where LINSTOR Gateway's API is.
+// gatewayPath is the path prefix of LINSTOR Gateway's API.
 const gatewayPath = "/api/v2"
 
-// Targets is what the adapter needs of the gateway.
+// Targets is the part of the gateway reconciler that the server uses.
 type Targets interface {
-	// Settle waits until a target is as it shall be; the error says what is in the way.
+	// Settle waits until a target has reached its desired state. The error describes what prevents that.
 	Settle(ctx context.Context, kind model.TargetKind, id string) error
-	// Check asks the nodes whether a change of a target can work; next is the state with the change.
+	// Check asks the nodes whether a change to a target can be applied. next is the state that includes the
+	// change.
 	Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error
-	// Health tells which nodes could serve which kinds of targets.
+	// Health reports which kinds of targets each node can serve.
 	Health(ctx context.Context) []v1.GatewayHealth
-	// GiveUp deletes a target that has come to nothing.
-	GiveUp(ctx context.Context, kind model.TargetKind, id string) error
-	// Problems says by node why it does not serve a target.
+	// Discard deletes a new target that failed to start.
+	Discard(ctx context.Context, kind model.TargetKind, id string) error
+	// Problems returns, for each node, the reason why it does not serve a target.
 	Problems(t *model.Target) map[string]string
 }
 
-// gateway serves the API of LINSTOR Gateway, which has answers and errors of its own.
-func (s *Server) gateway() {
+// registerGatewayRoutes registers the LINSTOR Gateway API, which has its own response and error formats.
+func (s *Server) registerGatewayRoutes() {
 	for _, rt := range s.cfg.TargetRoutes {
 		if rt.Success == 0 {
 			rt.Success = http.StatusOK
@@ -58,7 +59,7 @@ func (s *Server) gateway() {
 }
 
 func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt routes.Route) {
-	body, err := rt.Read(s.cfg.Engine.World(), request(r, rt.Path))
+	body, err := rt.Read(s.cfg.Engine.World(), newRequest(r, rt.Path))
 	if err != nil {
 		s.failTarget(w, r, err, 0)
 		return
@@ -75,10 +76,11 @@ func (s *Server) showTargets(w http.ResponseWriter, r *http.Request, rt routes.R
 	s.write(w, rt.Success, body)
 }
 
-// explainTarget adds what nodes say about a target; the status is shared with the body.
-func (s *Server) explainTarget(kind model.TargetKind, shown *v1.GatewayTarget) {
-	if t, ok := s.cfg.Engine.World().Targets.Get(string(kind), idOf(shown)); ok {
-		shown.Status.Problems = s.cfg.Targets.Problems(t)
+// explainTarget adds the problems that nodes report for a target. The status is a pointer that is shared with
+// the response body.
+func (s *Server) explainTarget(kind model.TargetKind, target *v1.GatewayTarget) {
+	if t, ok := s.cfg.Engine.World().Targets.Get(string(kind), idOf(target)); ok {
+		target.Status.Problems = s.cfg.Targets.Problems(t)
 	}
 }
 
@@ -89,10 +91,10 @@ func kindOf(rt routes.Route) model.TargetKind {
 	return model.TargetKind(kind)
 }
 
-// changeTarget makes a change and waits until the target is as it shall be. A target that
-// cannot be served after it was made is taken back.
+// changeTarget commits a change and waits until the target has reached its desired state. A new target that
+// cannot be served is deleted again.
 func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.Route) {
-	req := request(r, rt.Path)
+	req := newRequest(r, rt.Path)
 	creates, id, wait := false, req.Param("target"), time.Duration(0)
 	if rt.Body != nil {
 		req.Body = rt.Body()
@@ -111,11 +113,11 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.
 		s.failTarget(w, r, err, http.StatusBadRequest)
 		return
 	}
-	if dryRun(r) {
+	if isDryRun(r) {
 		s.preview(w, r, rt, req)
 		return
 	}
-	ctx, cancel, err := targetPatience(r, wait)
+	ctx, cancel, err := targetWaitContext(r, wait)
 	if err != nil {
 		s.failTarget(w, r, err, http.StatusBadRequest)
 		return
@@ -125,34 +127,34 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.
 	if creates {
 		status = http.StatusBadRequest
 	}
-	rcs, made, err := s.commitTarget(r, rt, req, id)
+	rcs, created, err := s.commitTarget(r, rt, req, id)
 	if err != nil {
 		s.failTarget(w, r, err, status)
 		return
 	}
-	if err = refusal(rcs); err == nil {
+	if err = firstError(rcs); err == nil {
 		err = s.cfg.Targets.Settle(ctx, kindOf(rt), id)
 	}
 	if err != nil {
-		if creates && made {
-			// The caller may have gone; what has come to nothing is taken back all the same.
-			undo, end := context.WithTimeout(context.WithoutCancel(r.Context()), undoLimit)
-			defer end()
-			if gone := s.cfg.Targets.GiveUp(undo, kindOf(rt), id); gone == nil {
-				_ = s.cfg.Targets.Settle(undo, kindOf(rt), id) // it goes on by itself
+		if creates && created {
+			// Delete the failed target even if the client has disconnected.
+			undoCtx, cancelUndo := context.WithTimeout(context.WithoutCancel(r.Context()), undoTimeout)
+			defer cancelUndo()
+			if discardErr := s.cfg.Targets.Discard(undoCtx, kindOf(rt), id); discardErr == nil {
+				_ = s.cfg.Targets.Settle(undoCtx, kindOf(rt), id) // deletion continues in the background
 			}
 			if f, ok := apierror.As(err); ok {
-				f.Correction = "Mend the cause and repeat the command; the new target was taken back."
+				f.Correction = "Fix the cause and repeat the command; the new target was removed."
 			}
 		}
 		s.failTarget(w, r, err, status)
 		return
 	}
-	s.answerTarget(w, rt, req, id)
+	s.respondTarget(w, rt, req, id)
 }
 
-// commitTarget stores a change, and tells whether the target was missing until this very change.
-func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Request, id string) (rcs []v1.ApiCallRc, made bool, err error) {
+// commitTarget commits a change and reports whether the target did not exist before that change.
+func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Request, id string) (rcs []v1.ApiCallRc, created bool, err error) {
 	var missing atomic.Bool
 	write, kind := rt.Write, string(kindOf(rt))
 	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
@@ -164,7 +166,7 @@ func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Requ
 	return rcs, missing.Load(), err
 }
 
-// checkTarget has the nodes judge a change before it is stored.
+// checkTarget has the nodes validate a change before it is committed.
 func (s *Server) checkTarget(r *http.Request, rt routes.Route, req routes.Request, id string) error {
 	if rt.Method == http.MethodDelete && req.Bool("force", false) {
 		return nil
@@ -173,22 +175,22 @@ func (s *Server) checkTarget(r *http.Request, rt routes.Route, req routes.Reques
 		if _, err := rt.Write(tx, &req); err != nil {
 			return err
 		}
-		return mayChange(r, tx)
+		return authorizeChange(r, tx)
 	})
 	if err != nil {
-		return nil //nolint:nilerr // the change itself fails in the same way, and says more
+		return nil //nolint:nilerr // the commit fails in the same way, with more detail
 	}
 	return s.cfg.Targets.Check(r.Context(), tx.World, kindOf(rt), id)
 }
 
-// answerTarget shows the target, or an empty object where it is gone.
-func (s *Server) answerTarget(w http.ResponseWriter, rt routes.Route, req *routes.Request, id string) {
+// respondTarget writes the target, or an empty object if the target no longer exists.
+func (s *Server) respondTarget(w http.ResponseWriter, rt routes.Route, req *routes.Request, id string) {
 	if rt.Success == http.StatusCreated {
 		w.Header().Set("Location", "./"+string(kindOf(rt))+"/"+url.PathEscape(id))
 	}
 	req.Path["target"] = id
 	for _, get := range s.cfg.TargetRoutes {
-		// What GET shows of the same object is the answer to its change.
+		// The response to a change is the same as that of a GET request for the object.
 		path := rt.Path
 		if rt.Method == http.MethodPost {
 			path = "/" + string(kindOf(rt)) + "/{target}"
@@ -197,8 +199,8 @@ func (s *Server) answerTarget(w http.ResponseWriter, rt routes.Route, req *route
 			continue
 		}
 		if body, err := get.Read(s.cfg.Engine.World(), req); err == nil {
-			if shown, ok := body.(v1.GatewayTarget); ok {
-				s.explainTarget(kindOf(rt), &shown)
+			if target, ok := body.(v1.GatewayTarget); ok {
+				s.explainTarget(kindOf(rt), &target)
 			}
 			s.write(w, rt.Success, body)
 			return
@@ -207,18 +209,18 @@ func (s *Server) answerTarget(w http.ResponseWriter, rt routes.Route, req *route
 	s.write(w, rt.Success, struct{}{})
 }
 
-// Times to wait for a target.
+// Timeouts for target operations.
 const (
 	defaultTargetWait = time.Minute
-	undoLimit         = time.Minute
+	undoTimeout       = time.Minute
 )
 
-func targetPatience(r *http.Request, wait time.Duration) (context.Context, context.CancelFunc, error) {
+func targetWaitContext(r *http.Request, wait time.Duration) (context.Context, context.CancelFunc, error) {
 	if q := r.URL.Query().Get("resource_timeout"); q != "" {
 		var err error
 		if wait, err = time.ParseDuration(q); err != nil {
-			return nil, nil, apierror.New(v1.FailInvalidRequest, "'%s' is no time to wait.", q).
-				Because("query parameter 'resource_timeout' must be a duration").Fix("Write it like 30s.")
+			return nil, nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid timeout.", q).
+				Because("query parameter 'resource_timeout' must be a duration").Fix("Use a duration such as 30s.")
 		}
 	}
 	if wait <= 0 {
@@ -228,8 +230,8 @@ func targetPatience(r *http.Request, wait time.Duration) (context.Context, conte
 	return ctx, cancel, nil
 }
 
-// refusal is the first error among the entries of an answer.
-func refusal(rcs []v1.ApiCallRc) error {
+// firstError returns the first error among the entries of a response.
+func firstError(rcs []v1.ApiCallRc) error {
 	for _, rc := range rcs {
 		if rc.RetCode.IsError() {
 			f := apierror.New(rc.RetCode, "%s", rc.Message)
@@ -240,9 +242,9 @@ func refusal(rcs []v1.ApiCallRc) error {
 	return nil
 }
 
-// failTarget answers an error in the gateway's way; status is 0 where the error decides.
+// failTarget writes an error in LINSTOR Gateway's format. If status is 0, it is derived from the error.
 func (s *Server) failTarget(w http.ResponseWriter, r *http.Request, err error, status int) {
-	rc := s.entry(r, err, 0)
+	rc := s.errorRC(r, err, 0)
 	if status == 0 {
 		status = http.StatusInternalServerError
 		if f, ok := apierror.As(err); ok {
@@ -257,6 +259,6 @@ func (s *Server) failTarget(w http.ResponseWriter, r *http.Request, err error, s
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	// A client that has gone needs no answer.
+	// A write error means that the client has disconnected.
 	_ = json.NewEncoder(w).Encode(v1.GatewayError{Code: http.StatusText(status), Message: message})
 }

@@ -16,7 +16,7 @@ func targetEvent(name string, w *model.World, t *model.Target) event {
 	return event{key: model.Key(string(t.Kind), t.ID), name: name, data: gateway.Show(w, t)}
 }
 
-// allTargets is how a stream of target events begins.
+// allTargets returns the initial events of a target event stream.
 func allTargets(w *model.World) (out []event) {
 	for t := range w.Targets.All {
 		out = append(out, targetEvent("target-change", w, t))
@@ -24,11 +24,11 @@ func allTargets(w *model.World) (out []event) {
 	return out
 }
 
-// targetEvents are the events for targets that were made, changed, moved or deleted.
+// targetEvents returns the events for targets that were created, modified, moved or deleted.
 func targetEvents(old, now *model.World) (out []event) {
 	for t := range now.Targets.All {
 		e := targetEvent("target-change", now, t)
-		if was, had := old.Targets.Get(string(t.Kind), t.ID); !had || !reflect.DeepEqual(gateway.Show(old, was), e.data) {
+		if before, existed := old.Targets.Get(string(t.Kind), t.ID); !existed || !reflect.DeepEqual(gateway.Show(old, before), e.data) {
 			out = append(out, e)
 		}
 	}
@@ -40,20 +40,21 @@ func targetEvents(old, now *model.World) (out []event) {
 	return out
 }
 
-// explainTargetOf explains the target that a resource belongs to; nothing where there is none.
+// explainTargetOf explains the state of the target that a resource belongs to. It returns nil if there is no
+// such target.
 func (s *Server) explainTargetOf(w *model.World, d *model.Definition) []v1.Explanation {
 	t, ok := w.TargetOf(d.Name)
 	if !ok {
 		return nil
 	}
-	e := v1.Explanation{Object: gateway.Inline(t.Kind, t.ID), Desired: "stopped", Observed: "active on no node"}
+	e := v1.Explanation{Object: gateway.DisplayName(t.Kind, t.ID), Desired: "stopped", Observed: "not active on any node"}
 	if t.ShouldRun() {
 		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
 	}
-	if on := gateway.Active(w, t); on != "" {
+	if on := gateway.ActiveNode(w, t); on != "" {
 		e.Observed = "active on " + describe.NodeName(on)
 	} else if t.ShouldRun() {
-		e.Missing, e.Reason = "a node that serves it", "a node needs quorum and good data, and all services have to start there"
+		e.Missing, e.Reason = "a node that serves it", "a node needs quorum and UpToDate data, and all services must start on it"
 	}
 	out, problems := []v1.Explanation{e}, s.cfg.Targets.Problems(t)
 	for _, node := range slices.Sorted(maps.Keys(problems)) {

@@ -5,8 +5,7 @@ import (
 	"net/http"
 )
 
-// health tells whether this controller works. With verbose it also says what is in order but
-// should not stay so.
+// health reports whether this controller is operational. With the verbose parameter, it also lists warnings.
 func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	if err := s.cfg.Engine.Writable(); err != nil {
 		http.Error(w, "Services not running: "+err.Error(), http.StatusInternalServerError)
@@ -17,13 +16,13 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	if !r.URL.Query().Has("verbose") {
 		return
 	}
-	// Anybody may ask: what is told here names nothing of the cluster's.
+	// This endpoint is public, so the warnings must not name any cluster objects.
 	world := s.cfg.Engine.World()
 	if world.ControllerStatus().SafeModeReason != "" {
-		fmt.Fprintln(w, "warning: the nodes get no orders until an operator agrees: see 'linstor status'")
+		fmt.Fprintln(w, "warning: the controller is in safe mode and changes nothing on the nodes until an operator confirms: see 'linstor status'")
 	}
 	if world.ControllerStatus().Unauthenticated {
-		fmt.Fprintln(w, "warning: whoever reaches this controller's API can change everything (access.mode is open)")
+		fmt.Fprintln(w, "warning: authentication is disabled; any client that reaches this controller's API can change everything (access.mode is open)")
 	}
 	plain := 0
 	for st := range world.NodeStatus.All {
@@ -32,6 +31,6 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if plain > 0 {
-		fmt.Fprintf(w, "warning: satellites without TLS: %d; whoever reaches them commands their disks\n", plain)
+		fmt.Fprintf(w, "warning: satellites without TLS: %d; any client that reaches them can control their disks\n", plain)
 	}
 }

@@ -10,29 +10,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// unmountPatience is how long a change that is refused because a device is open waits
-// to hear that it was closed: who unmounts and deletes in one breath is faster than the
-// report.
-const unmountPatience = time.Second
+// closeTimeout is how long a change that was rejected because a device is open waits for the device to be
+// reported closed. A client that unmounts and immediately deletes is faster than the satellite's report.
+const closeTimeout = time.Second
 
-// justClosed tells whether the device that stood in the way of a change is reported
-// closed within unmountPatience.
-func (s *Server) justClosed(r *http.Request, err error) bool {
+// awaitDeviceClosed reports whether the open device that caused err is reported closed within closeTimeout.
+func (s *Server) awaitDeviceClosed(r *http.Request, err error) bool {
 	f, ok := apierror.As(err)
 	if !ok || f.Code != v1.FailInUse {
 		return false
 	}
 	definition, node := f.Refs["RscDfn"], f.Refs["Node"]
-	used := func(w *model.World) bool {
+	inUse := func(w *model.World) bool {
 		st, ok := w.ResourceStatus.Get(definition, node)
 		return ok && st.InUse != nil && *st.InUse
 	}
-	if definition == "" || node == "" || !used(s.cfg.Engine.World()) {
+	if definition == "" || node == "" || !inUse(s.cfg.Engine.World()) {
 		return false
 	}
-	// Not every use is watched.
+	// Not every open or close triggers a report, so request a scan.
 	s.cfg.Satellites.Rescan(node, definition)
-	ctx, cancel := context.WithTimeout(r.Context(), unmountPatience)
+	ctx, cancel := context.WithTimeout(r.Context(), closeTimeout)
 	defer cancel()
-	return s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !used(w) }) == nil
+	return s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !inUse(w) }) == nil
 }

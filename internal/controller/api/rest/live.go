@@ -18,9 +18,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// live registers the calls that are no pure function on the state: they ask the
-// process itself or a satellite.
-func (s *Server) live() {
+// registerLiveRoutes registers the endpoints that are not pure functions of the state because they query the
+// controller process or a satellite.
+func (s *Server) registerLiveRoutes() {
 	handle := func(pattern string, f func(*http.Request) (any, error)) {
 		method, path, _ := strings.Cut(pattern, " ")
 		s.handle(method+" /v1"+path, func(w http.ResponseWriter, r *http.Request) {
@@ -35,7 +35,7 @@ func (s *Server) live() {
 	handle("GET /controller/version", s.version)
 	handle("GET /controller/config", func(*http.Request) (any, error) { return s.settings(), nil })
 	handle("GET /controller/comparison", s.compare)
-	s.handle("PUT /v1/controller/comparison", s.agree)
+	s.handle("PUT /v1/controller/comparison", s.leaveSafeMode)
 	handle("GET /error-reports", s.listReports)
 	handle("GET /journal", func(r *http.Request) (any, error) {
 		return routes.Page(&routes.Request{Query: r.URL.Query()}, s.cfg.Engine.Journal()), nil
@@ -53,7 +53,7 @@ func (s *Server) live() {
 	handle("GET /resource-definitions/{resource}/snapshots/{snapshot}/extents/{volume}", s.snapshotExtents)
 	handle("GET /doctor", s.doctorAll)
 	handle("GET /resource-definitions/{resource}/doctor", s.doctorOne)
-	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.doctorOrder)
+	s.handle("PUT /v1/resource-definitions/{resource}/doctor", s.doctorRepair)
 	handle("GET /files/{file}/check/{node}", s.fileCheck)
 	handle("GET /files/{file}/status/{node}", s.fileStatus)
 	handle("GET /space-report", func(*http.Request) (any, error) {
@@ -75,33 +75,34 @@ func (s *Server) live() {
 	s.handle("GET /metrics/scrape-target", s.scrapeTarget)
 }
 
-// done answers a call that changes nothing but this process: with a plan where it
-// was a dry run.
-func (s *Server) done(w http.ResponseWriter, r *http.Request, mask v1.Code, rc v1.ApiCallRc) {
-	if dryRun(r) {
-		rc.RetCode = masked(rc.RetCode, mask)
+// respondDone writes the response to a request that affects only this process. For a dry run, it writes a
+// plan.
+func (s *Server) respondDone(w http.ResponseWriter, r *http.Request, mask v1.Code, rc v1.ApiCallRc) {
+	if isDryRun(r) {
+		rc.RetCode = applyMask(rc.RetCode, mask)
 		s.write(w, http.StatusOK, v1.Plan{Messages: []v1.ApiCallRc{rc}})
 		return
 	}
-	s.answer(w, http.StatusOK, mask, []v1.ApiCallRc{rc})
+	s.respondRCs(w, http.StatusOK, mask, []v1.ApiCallRc{rc})
 }
 
-// dropReports deletes error reports, or only counts them in a dry run.
-func (s *Server) dropReports(r *http.Request, which func(v1.ErrorReport) bool) int {
-	if !dryRun(r) {
-		return s.cfg.Reports.Delete(which)
+// dropReports deletes the matching error reports and returns their number. A dry run only counts them.
+func (s *Server) dropReports(r *http.Request, match func(v1.ErrorReport) bool) int {
+	if !isDryRun(r) {
+		return s.cfg.Reports.Delete(match)
 	}
 	n := 0
 	for _, e := range s.cfg.Reports.List() {
-		if which(e) {
+		if match(e) {
 			n++
 		}
 	}
 	return n
 }
 
-// between reads since and to, in ms since 1970.
-func between(r *http.Request) (func(v1.ErrorReport) bool, error) {
+// timeRangeFilter builds a filter from the query parameters since and to, which are Unix times in
+// milliseconds.
+func timeRangeFilter(r *http.Request) (func(v1.ErrorReport) bool, error) {
 	since, to := int64(0), int64(1<<62)
 	for key, at := range map[string]*int64{"since": &since, "to": &to} {
 		v := r.URL.Query().Get(key)
@@ -110,8 +111,8 @@ func between(r *http.Request) (func(v1.ErrorReport) bool, error) {
 		}
 		n, err := strconv.ParseInt(v, 10, 64)
 		if err != nil {
-			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is no point in time.", v).
-				Because("query parameter '%s' must be milliseconds since 1970", key).Fix("Give a number.").WithStatus(http.StatusBadRequest)
+			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid time.", v).
+				Because("query parameter '%s' must be a Unix time in milliseconds", key).Fix("Specify a number.").WithStatus(http.StatusBadRequest)
 		}
 		*at = n
 	}
@@ -119,7 +120,7 @@ func between(r *http.Request) (func(v1.ErrorReport) bool, error) {
 }
 
 func (s *Server) listReports(r *http.Request) (any, error) {
-	within, err := between(r)
+	within, err := timeRangeFilter(r)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +145,8 @@ func sameReport(e v1.ErrorReport, id string) bool {
 	return trim(e.Filename) == trim(id)
 }
 
-// getReport answers a list of one, or of none where there is no such report, as the API has it.
+// getReport returns a list with the requested report, or an empty list if it does not exist, as the API
+// specifies.
 func (s *Server) getReport(r *http.Request) (any, error) {
 	id := r.PathValue("reportid")
 	for _, e := range s.cfg.Reports.List() {
@@ -161,18 +163,25 @@ func (s *Server) deleteReports(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, v1.MaskDelete)
 		return
 	}
-	n := s.dropReports(r, func(e v1.ErrorReport) bool { return matches(e, in) })
-	s.done(w, r, v1.MaskDelete, apicall.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
+	n := s.dropReports(r, func(e v1.ErrorReport) bool { return matchesDeleteRequest(e, in) })
+	s.respondDone(w, r, v1.MaskDelete, apicall.Info(v1.Deleted, strconv.Itoa(n)+" error report(s) deleted."))
 }
 
-func matches(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
+func matchesDeleteRequest(e v1.ErrorReport, in v1.ErrorReportDelete) bool {
 	anyOf := func(list []string, is func(string) bool) bool {
 		return len(list) == 0 || slices.ContainsFunc(list, is)
 	}
-	return anyOf(in.IDs, func(id string) bool { return sameReport(e, id) }) &&
-		anyOf(in.Nodes, func(n string) bool { return strings.EqualFold(n, e.NodeName) }) &&
-		(in.Since == 0 || e.ErrorTime >= in.Since) && (in.To == 0 || e.ErrorTime <= in.To) &&
-		(in.Exception == "" || e.Exception == in.Exception) && (in.Version == "" || e.Version == in.Version)
+	idMatches := anyOf(in.IDs, func(id string) bool { return sameReport(e, id) })
+	nodeMatches := anyOf(in.Nodes, func(n string) bool { return strings.EqualFold(n, e.NodeName) })
+	afterStart := in.Since == 0 || e.ErrorTime >= in.Since
+	beforeEnd := in.To == 0 || e.ErrorTime <= in.To
+	exceptionMatches := in.Exception == "" || e.Exception == in.Exception
+	versionMatches := in.Version == "" || e.Version == in.Version
+	if !idMatches || !nodeMatches {
+		return false
+	}
+	inRange := afterStart && beforeEnd
+	return inRange && exceptionMatches && versionMatches
 }
 
 func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
@@ -182,7 +191,7 @@ func (s *Server) deleteReport(w http.ResponseWriter, r *http.Request) {
 	if n == 0 {
 		rc = apicall.Info(v1.WarnNotFound, "Error report '"+id+"' does not exist.")
 	}
-	s.done(w, r, v1.MaskDelete, rc)
+	s.respondDone(w, r, v1.MaskDelete, rc)
 }
 
 func (s *Server) node(r *http.Request) (*model.Node, error) {
@@ -201,17 +210,17 @@ func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if n.Evicted {
-		s.done(w, r, mask, v1.ApiCallRc{RetCode: v1.WarnNodeEvicted, Message: "Node '" + n.Name + "' is evicted and is not reconnected.",
+		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.WarnNodeEvicted, Message: "Node '" + n.Name + "' is evicted and will not be reconnected.",
 			Correction: "Use 'node restore " + n.Name + "' first."})
 		return
 	}
-	if !dryRun(r) {
+	if !isDryRun(r) {
 		s.cfg.Satellites.Reconnect(n.Name)
 	}
-	s.done(w, r, mask, apicall.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
+	s.respondDone(w, r, mask, apicall.Info(v1.Modified, "Node '"+n.Name+"' will be reconnected."))
 }
 
-func offline(w *model.World, n string) error {
+func offlineError(w *model.World, n string) error {
 	return apierror.New(v1.FailNotConnected, "No active connection to satellite '%s'.", n).
 		Because("%s", describe.OfflineReason(w, n)).Fix("%s", describe.OfflineCorrection(w, n)).
 		Ref("Node", n)
@@ -228,8 +237,8 @@ func (s *Server) scrapeTarget(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode([]map[string][]string{{"targets": targets}})
 }
 
-// physicalTime bounds how long listing devices may take.
-const physicalTime = 30 * time.Second
+// physicalTimeout limits how long listing devices may take.
+const physicalTimeout = 30 * time.Second
 
 func (s *Server) version(*http.Request) (any, error) {
 	out := s.cfg.Version

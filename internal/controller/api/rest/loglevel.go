@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// levelTime bounds how long a satellite may take to change its log level.
-const levelTime = 5 * time.Second
+// logLevelTimeout limits how long a satellite may take to change its log level.
+const logLevelTimeout = 5 * time.Second
 
-// settings is the configuration with the log level that holds now.
+// settings returns the configuration with the current log level.
 func (s *Server) settings() v1.ControllerConfig {
 	out := s.cfg.Settings
 	if s.cfg.LogLevel != nil {
@@ -30,15 +30,15 @@ func (s *Server) settings() v1.ControllerConfig {
 	return out
 }
 
-// wantedLevel checks that exactly one level is given and is known.
-func wantedLevel(given ...v1.LogLevel) (v1.LogLevel, error) {
+// requestedLevel returns the requested log level. The non-empty arguments must all name the same valid level.
+func requestedLevel(given ...v1.LogLevel) (v1.LogLevel, error) {
 	var level v1.LogLevel
 	for _, l := range given {
 		switch {
 		case l == "" || l == level:
 		case level != "":
-			return "", apierror.New(v1.FailInvalidRequest, "Two log levels were given, %s and %s.", level, l).
-				Because("there is one level for a whole program").Fix("Give one of them.")
+			return "", apierror.New(v1.FailInvalidRequest, "Conflicting log levels %s and %s.", level, l).
+				Because("a process has only one log level").Fix("Specify only one level.")
 		default:
 			level = l
 		}
@@ -47,7 +47,7 @@ func wantedLevel(given ...v1.LogLevel) (v1.LogLevel, error) {
 	case v1.LogLevelError, v1.LogLevelWarn, v1.LogLevelInfo, v1.LogLevelDebug, v1.LogLevelTrace:
 		return level, nil
 	}
-	return "", apierror.New(v1.FailInvalidRequest, "Only the log level can be changed while the program runs.").
+	return "", apierror.New(v1.FailInvalidRequest, "Only the log level can be changed at runtime.").
 		Because("field 'log.level' is missing or unknown").Fix("Use ERROR, WARN, INFO, DEBUG or TRACE.")
 }
 
@@ -62,28 +62,28 @@ func (s *Server) putConfig(w http.ResponseWriter, r *http.Request) {
 	if in.Log != nil {
 		log = *in.Log
 	}
-	level, err := wantedLevel(log.Level, log.LevelLinstor, log.LevelGlobal, log.LevelLinstorGlobal)
+	level, err := requestedLevel(log.Level, log.LevelLinstor, log.LevelGlobal, log.LevelLinstorGlobal)
 	if err != nil {
 		s.fail(w, r, err, mask)
 		return
 	}
 	rcs := []v1.ApiCallRc{apicall.Info(v1.Modified, "Log level set to "+string(level)+".")}
-	if !dryRun(r) {
+	if !isDryRun(r) {
 		s.cfg.SetLogLevel(level)
 		if log.LevelGlobal != "" || log.LevelLinstorGlobal != "" {
-			rcs = append(rcs, s.everySatellite(r.Context(), level)...)
+			rcs = append(rcs, s.setSatelliteLevels(r.Context(), level)...)
 		}
 	}
-	if dryRun(r) {
-		s.done(w, r, mask, rcs[0])
+	if isDryRun(r) {
+		s.respondDone(w, r, mask, rcs[0])
 		return
 	}
-	s.answer(w, http.StatusOK, mask, rcs)
+	s.respondRCs(w, http.StatusOK, mask, rcs)
 }
 
-// everySatellite sets the level of all satellites at once; one that cannot be reached
-// is warned of, the others have it.
-func (s *Server) everySatellite(ctx context.Context, level v1.LogLevel) []v1.ApiCallRc {
+// setSatelliteLevels sets the log level of all satellites concurrently. An unreachable satellite produces a
+// warning and does not affect the others.
+func (s *Server) setSatelliteLevels(ctx context.Context, level v1.LogLevel) []v1.ApiCallRc {
 	var names []string
 	for n := range s.cfg.Engine.World().Nodes.All {
 		if n.Type.HasSatellite() {
@@ -111,18 +111,18 @@ func (s *Server) everySatellite(ctx context.Context, level v1.LogLevel) []v1.Api
 	return out
 }
 
-// satelliteLevel sets the level of one satellite and answers the one that holds then;
-// an empty level only asks.
+// satelliteLevel sets the log level of a satellite and returns the resulting level. An empty level only
+// queries it.
 func (s *Server) satelliteLevel(ctx context.Context, node string, level v1.LogLevel) (v1.LogLevel, error) {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
-		return "", offline(s.cfg.Engine.World(), node)
+		return "", offlineError(s.cfg.Engine.World(), node)
 	}
-	ctx, cancel := context.WithTimeout(ctx, levelTime)
+	ctx, cancel := context.WithTimeout(ctx, logLevelTimeout)
 	defer cancel()
 	a, err := peer.LogLevel(ctx, wire.LogLevelRequest{Fence: s.cfg.Satellites.Fence(), Level: level})
 	if err != nil {
-		return "", satelliteFault(node, err)
+		return "", satelliteError(node, err)
 	}
 	return a.Level, nil
 }
@@ -134,10 +134,10 @@ func (s *Server) nodeConfig(r *http.Request) (any, error) {
 	}
 	i, _ := n.SatelliteAddress()
 	if !s.cfg.Engine.World().Online(n.Name) {
-		return nil, offline(s.cfg.Engine.World(), n.Name)
+		return nil, offlineError(s.cfg.Engine.World(), n.Name)
 	}
 	out := v1.SatelliteConfig{StltOverrideNodeName: n.Name, Net: &v1.SatelliteConfigNet{BindAddress: i.Address, Port: int32(i.Port), ComType: i.Encryption}}
-	// A satellite of the version before does not tell; the rest is shown all the same.
+	// A satellite of the previous version does not report its level; return the other settings anyway.
 	if level, err := s.satelliteLevel(r.Context(), n.Name, ""); err == nil {
 		out.Log = &v1.SatelliteConfigLog{Level: level, LevelLinstor: level}
 	}
@@ -151,7 +151,7 @@ func (s *Server) putNodeConfig(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.done(w, r, mask, rc)
+	s.respondDone(w, r, mask, rc)
 }
 
 func (s *Server) changeNodeConfig(r *http.Request) (v1.ApiCallRc, error) {
@@ -167,13 +167,13 @@ func (s *Server) changeNodeConfig(r *http.Request) (v1.ApiCallRc, error) {
 	if in.Log != nil {
 		log = *in.Log
 	}
-	level, err := wantedLevel(log.Level, log.LevelLinstor)
+	level, err := requestedLevel(log.Level, log.LevelLinstor)
 	if err != nil {
 		return v1.ApiCallRc{}, err
 	}
 	rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Log level of satellite '" + n.Name + "' set to " + string(level) + ".",
 		ObjRefs: map[string]string{"Node": n.Name}}
-	if dryRun(r) {
+	if isDryRun(r) {
 		return rc, nil
 	}
 	_, err = s.satelliteLevel(r.Context(), n.Name, level)

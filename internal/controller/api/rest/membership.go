@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// invited answers for new nodes that need a join token with the token; nobody has to wait for
-// them. The other ones are nodes.
-func (s *Server) invited(all []string) (out []v1.ApiCallRc, nodes []string) {
-	if !s.cfg.JoinToken {
+// issueJoinTokens returns a join token message for each new node that needs one. The request does not wait
+// for those nodes; the remaining nodes are returned in nodes.
+func (s *Server) issueJoinTokens(all []string) (out []v1.ApiCallRc, nodes []string) {
+	if !s.cfg.RequireJoinToken {
 		return nil, all
 	}
 	for _, name := range all {
@@ -21,16 +21,17 @@ func (s *Server) invited(all []string) (out []v1.ApiCallRc, nodes []string) {
 			nodes = append(nodes, name)
 			continue
 		}
-		out = append(out, s.invitation(name))
+		out = append(out, s.joinTokenRC(name))
 	}
 	return out, nodes
 }
 
-// invitation is the answer with a join token. It is the only place where the token is shown.
-func (s *Server) invitation(name string) v1.ApiCallRc {
-	token, err := s.cfg.Invite(name)
+// joinTokenRC creates a join token and returns the message that contains it. The token is not shown anywhere
+// else.
+func (s *Server) joinTokenRC(name string) v1.ApiCallRc {
+	token, err := s.cfg.CreateJoinToken(name)
 	if err != nil {
-		return v1.ApiCallRc{RetCode: v1.FailUnknownError, Message: "No join token was made for node '" + name + "'.", Cause: err.Error()}
+		return v1.ApiCallRc{RetCode: v1.FailUnknownError, Message: "Cannot create a join token for node '" + name + "'.", Cause: err.Error()}
 	}
 	return v1.ApiCallRc{RetCode: v1.Modified, Message: "Run on node '" + name + "' within an hour: holdfast-satellite join " + token,
 		ObjRefs: map[string]string{"Node": name}}
@@ -43,14 +44,14 @@ func (s *Server) joinToken(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	if dryRun(r) || s.cfg.Invite == nil {
-		s.done(w, r, mask, v1.ApiCallRc{RetCode: v1.Modified, Message: "A join token for node '" + n.Name + "' can be made."})
+	if isDryRun(r) || s.cfg.CreateJoinToken == nil {
+		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.Modified, Message: "A join token for node '" + n.Name + "' can be created."})
 		return
 	}
-	s.answer(w, http.StatusOK, mask, []v1.ApiCallRc{s.invitation(n.Name)})
+	s.respondRCs(w, http.StatusOK, mask, []v1.ApiCallRc{s.joinTokenRC(n.Name)})
 }
 
-// leaveCluster lets a node's satellite go, and deletes the node.
+// leaveCluster releases a node's satellite from the cluster and deletes the node.
 func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskNode | v1.MaskDelete
 	n, err := s.node(r)
@@ -63,27 +64,27 @@ func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 		rcs, err = node.Leave(tx, n.Name)
 		return err
 	}
-	// The satellite must not be let go of a node that stays.
+	// Check first that the node can be deleted: the satellite must not be released if the node remains.
 	if _, err := s.cfg.Engine.Preview(actor(r), remove); err != nil {
 		s.fail(w, r, err, mask)
 		return
 	}
-	if dryRun(r) {
-		s.done(w, r, mask, v1.ApiCallRc{RetCode: v1.Deleted, Message: "Node '" + n.Name + "' can leave the cluster."})
+	if isDryRun(r) {
+		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.Deleted, Message: "Node '" + n.Name + "' can leave the cluster."})
 		return
 	}
 	peer, ok := s.cfg.Satellites.Peer(n.Name)
 	if !ok {
-		s.fail(w, r, offline(s.cfg.Engine.World(), n.Name), mask)
+		s.fail(w, r, offlineError(s.cfg.Engine.World(), n.Name), mask)
 		return
 	}
 	if err := peer.Leave(r.Context(), wire.LeaveRequest{Fence: s.cfg.Satellites.Fence()}); err != nil {
-		s.fail(w, r, satelliteFault(n.Name, err), mask)
+		s.fail(w, r, satelliteError(n.Name, err), mask)
 		return
 	}
 	if _, err := s.cfg.Engine.Do(r.Context(), actor(r), remove); err != nil {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.answer(w, http.StatusOK, mask, rcs)
+	s.respondRCs(w, http.StatusOK, mask, rcs)
 }

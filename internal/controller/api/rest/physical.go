@@ -23,26 +23,26 @@ import (
 func (s *Server) devices(ctx context.Context, node string) ([]wire.PhysicalDevice, error) {
 	peer, ok := s.cfg.Satellites.Peer(node)
 	if !ok {
-		return nil, offline(s.cfg.Engine.World(), node)
+		return nil, offlineError(s.cfg.Engine.World(), node)
 	}
-	ctx, cancel := context.WithTimeout(ctx, physicalTime)
+	ctx, cancel := context.WithTimeout(ctx, physicalTimeout)
 	defer cancel()
 	a, err := peer.Physical(ctx, wire.PhysicalRequest{Fence: s.cfg.Satellites.Fence()})
 	if err != nil {
-		return nil, satelliteFault(node, err)
+		return nil, satelliteError(node, err)
 	}
 	return a.Devices, nil
 }
 
-// satelliteFault keeps a satellite's own words and wraps everything else.
-func satelliteFault(node string, err error) error {
+// satelliteError passes on an error that a satellite reported and wraps any other error.
+func satelliteError(node string, err error) error {
 	if r, ok := errors.AsType[*link.Refused](err); ok {
 		p := r.Problem
 		return &apierror.Error{Code: p.RetCode, Message: p.Message, Cause: p.Cause, Correction: p.Correction, Details: p.Details,
 			Refs: map[string]string{"Node": node}}
 	}
-	return apierror.New(v1.FailUnknownError, "Satellite '%s' did not answer.", node).Because("%v", err).
-		Fix("Look at the node's state with 'node list' and try again.").Ref("Node", node).Wrap(err)
+	return apierror.New(v1.FailUnknownError, "Satellite '%s' did not respond.", node).Because("%v", err).
+		Fix("Check the node's state with 'node list' and try again.").Ref("Node", node).Wrap(err)
 }
 
 func (s *Server) physicalNode(r *http.Request) (any, error) {
@@ -61,7 +61,7 @@ func (s *Server) physicalNode(r *http.Request) (any, error) {
 	return out, nil
 }
 
-// physicalAll asks all online nodes at once and groups by size and kind.
+// physicalAll queries all online nodes concurrently and groups their devices by size and type.
 func (s *Server) physicalAll(r *http.Request) (any, error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -73,7 +73,7 @@ func (s *Server) physicalAll(r *http.Request) (any, error) {
 		wg.Go(func() {
 			devs, err := s.devices(r.Context(), n.Name)
 			if err != nil {
-				s.cfg.Log.Warn("list unused devices", "node", n.Name, "err", err)
+				s.cfg.Log.Warn("cannot list unused devices", "node", n.Name, "err", err)
 				return
 			}
 			mu.Lock()
@@ -89,7 +89,10 @@ func (s *Server) physicalAll(r *http.Request) (any, error) {
 		out = append(out, *g)
 	}
 	sort.Slice(out, func(i, j int) bool {
-		return out[i].Size > out[j].Size || out[i].Size == out[j].Size && !out[i].Rotational && out[j].Rotational
+		if out[i].Size != out[j].Size {
+			return out[i].Size > out[j].Size
+		}
+		return !out[i].Rotational && out[j].Rotational
 	})
 	return routes.Page(&routes.Request{Query: r.URL.Query()}, out), nil
 }
@@ -112,7 +115,7 @@ func (s *Server) createDevicePool(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		s.fail(w, r, err, physicalMask)
 	case rcs != nil:
-		s.answer(w, http.StatusCreated, physicalMask, rcs)
+		s.respondRCs(w, http.StatusCreated, physicalMask, rcs)
 	}
 }
 
@@ -130,23 +133,23 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 	}
 	peer, ok := s.cfg.Satellites.Peer(n.Name)
 	if !ok {
-		return nil, offline(s.cfg.Engine.World(), n.Name)
+		return nil, offlineError(s.cfg.Engine.World(), n.Name)
 	}
 	preview, rcs, err := s.previewPool(r, n.Name, in)
 	if err != nil {
 		return nil, err
 	}
-	a, err := peer.Physical(r.Context(), wire.PhysicalRequest{Fence: s.cfg.Satellites.Fence(), Create: &in, Plan: dryRun(r)})
+	a, err := peer.Physical(r.Context(), wire.PhysicalRequest{Fence: s.cfg.Satellites.Fence(), Create: &in, Plan: isDryRun(r)})
 	if err != nil {
-		return nil, satelliteFault(n.Name, err)
+		return nil, satelliteError(n.Name, err)
 	}
-	made := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Device pool '%s' was made on node '%s'.", in.PoolName, n.Name),
+	created := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Device pool '%s' was created on node '%s'.", in.PoolName, n.Name),
 		ObjRefs: map[string]string{"Node": n.Name, "PoolName": in.PoolName}}}
-	if dryRun(r) {
+	if isDryRun(r) {
 		plan := v1.Plan{Nodes: []v1.NodePlan{{Node: n.Name, Reachable: true, Steps: planSteps(a.Steps)}},
 			Changes: []v1.PlanChange{{Object: "device-pool", Name: in.PoolName, Node: n.Name, Action: v1.PlanActionCreate, Details: string(in.ProviderKind)}}}
-		for _, rc := range append(made, rcs...) {
-			rc.RetCode = masked(rc.RetCode, physicalMask)
+		for _, rc := range append(created, rcs...) {
+			rc.RetCode = applyMask(rc.RetCode, physicalMask)
 			plan.Messages = append(plan.Messages, rc)
 		}
 		if preview != nil {
@@ -156,35 +159,35 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 		return nil, nil
 	}
 	if in.WithStoragePool == nil {
-		return made, nil
+		return created, nil
 	}
-	more, err := s.poolOnDevices(r, n.Name, in, a.Backing)
-	return append(made, more...), err
+	more, err := s.createStoragePool(r, n.Name, in, a.Backing)
+	return append(created, more...), err
 }
 
 func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 	if !capability.Of(in.ProviderKind).Has(capability.Implemented | capability.OnDevices) {
-		return apierror.New(v1.FailInvalidProvider, "Device pools of kind '%s' cannot be made.", in.ProviderKind).
-			Because("field 'provider_kind' has another value than %s", capability.Names(capability.Implemented|capability.OnDevices)).Fix("Use one of these.")
+		return apierror.New(v1.FailInvalidProvider, "Cannot create device pools of kind '%s'.", in.ProviderKind).
+			Because("field 'provider_kind' must be one of %s", capability.Names(capability.Implemented|capability.OnDevices)).Fix("Use one of these kinds.")
 	}
 	if len(in.DevicePaths) == 0 {
-		return apierror.New(v1.FailInvalidRequest, "No device was named.").
+		return apierror.New(v1.FailInvalidRequest, "No device was specified.").
 			Because("field 'device_paths' is empty").Fix("'physical-storage list' shows the unused devices.")
 	}
 	for _, d := range in.DevicePaths {
 		if !strings.HasPrefix(d, "/") {
-			return apierror.New(v1.FailInvalidRequest, "'%s' is no device path.", d).
-				Because("field 'device_paths' needs absolute paths").Fix("Use a path such as /dev/sdb.")
+			return apierror.New(v1.FailInvalidRequest, "'%s' is not a valid device path.", d).
+				Because("field 'device_paths' requires absolute paths").Fix("Use a path such as /dev/sdb.")
 		}
 	}
 	if in.RaidLevel != "" && !strings.EqualFold(in.RaidLevel, "JBOD") {
-		return apierror.New(v1.FailInvalidRequest, "RAID level '%s' is not known.", in.RaidLevel).
-			Because("field 'raid_level' only takes JBOD").
-			Fix("Give the level to the tool: vg_create_arguments and lv_create_arguments (--type raid1) or zpool_create_arguments (mirror).")
+		return apierror.New(v1.FailInvalidRequest, "RAID level '%s' is not supported.", in.RaidLevel).
+			Because("field 'raid_level' accepts only JBOD").
+			Fix("Pass the level to the storage tool with vg_create_arguments and lv_create_arguments (--type raid1) or zpool_create_arguments (mirror).")
 	}
 	if in.VDOEnable || in.Sed {
 		return apierror.New(v1.FailInvalidRequest, "VDO and self-encrypting drives are not available in this version.").
-			Because("field 'vdo_enable' or 'sed' is set").Fix("Leave it out.")
+			Because("field 'vdo_enable' or 'sed' is set").Fix("Omit the field.")
 	}
 	if in.PoolName == "" {
 		in.PoolName = "linstor_" + in.DevicePaths[0][strings.LastIndexByte(in.DevicePaths[0], '/')+1:]
@@ -192,8 +195,8 @@ func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 	return nil
 }
 
-// previewPool finds out beforehand whether the storage pool can be made, so that no
-// device is taken in vain, and what that would change; nil where none is asked for.
+// previewPool checks that the storage pool can be created before any device is initialized, and returns the
+// resulting changes. It returns nil if the request asks for no storage pool.
 func (s *Server) previewPool(r *http.Request, node string, in v1.PhysicalStorageCreate) (*model.Tx, []v1.ApiCallRc, error) {
 	if in.WithStoragePool == nil {
 		return nil, nil, nil
@@ -221,31 +224,31 @@ func (s *Server) writePool(tx *model.Tx, req *routes.Request, node string, in v1
 			return rt.Write(tx, req)
 		}
 	}
-	return nil, apierror.New(v1.FailImplError, "storage pools cannot be made")
+	return nil, apierror.New(v1.FailImplError, "cannot create storage pools")
 }
 
-func (s *Server) poolOnDevices(r *http.Request, node string, in v1.PhysicalStorageCreate, backing string) ([]v1.ApiCallRc, error) {
+func (s *Server) createStoragePool(r *http.Request, node string, in v1.PhysicalStorageCreate, backing string) ([]v1.ApiCallRc, error) {
 	var rcs []v1.ApiCallRc
-	var todo concerned
+	var pending pendingWork
 	_, err := s.cfg.Engine.Do(r.Context(), actor(r), func(tx *model.Tx) error {
 		req := &routes.Request{}
 		var err error
 		if rcs, err = s.writePool(tx, req, node, in, backing); err == nil {
-			todo = concern(tx.Base(), tx.World, tx.Touched(), req)
+			pending = pendingWorkOf(tx.Base(), tx.World, tx.Touched(), req)
 		}
 		return err
 	})
 	if err != nil {
 		if f, ok := apierror.As(err); ok {
-			f.Detail("The device pool on node '%s' was made and stays: %s. Create the storage pool on it with 'storage-pool create', or remove it by hand.",
+			f.Detail("The device pool on node '%s' was created and has been kept: %s. Create the storage pool on it with 'storage-pool create', or remove it manually.",
 				node, describe.PoolName(node, backing))
 		}
 		return nil, err
 	}
-	ctx, cancel, err := s.patience(r)
+	ctx, cancel, err := s.waitContext(r)
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
-	return append(rcs, s.wait(ctx, todo)...), nil
+	return append(rcs, s.wait(ctx, pending)...), nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// preview answers what a call would do, and does nothing.
+// preview responds with the plan of a request without applying it.
 func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route, req *routes.Request) {
 	var rcs []v1.ApiCallRc
 	var snapshots []*model.SnapshotDefinition
@@ -29,20 +29,20 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 			}
 			rcs = append(rcs, more...)
 		}
-		return mayChange(r, tx)
+		return authorizeChange(r, tx)
 	})
 	rcs = append(rcs, tx.Notes()...)
 	for i := range rcs {
-		rcs[i].RetCode = masked(rcs[i].RetCode, rt.Mask)
+		rcs[i].RetCode = applyMask(rcs[i].RetCode, rt.Mask)
 	}
-	plan := v1.Plan{Messages: rcs, Placement: verdicts(req.Placements.Rows())}
+	plan := v1.Plan{Messages: rcs, Placement: placementDecisions(req.Placements.Rows())}
 	if err != nil {
 		if len(plan.Placement) == 0 {
 			s.fail(w, r, err, rt.Mask)
 			return
 		}
-		// Why nothing can be placed is what the user asked for.
-		plan.Messages = append(plan.Messages, s.entry(r, err, rt.Mask))
+		// The user asked why placement fails, so return the decisions together with the error.
+		plan.Messages = append(plan.Messages, s.errorRC(r, err, rt.Mask))
 		s.write(w, http.StatusOK, plan)
 		return
 	}
@@ -52,8 +52,8 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request, rt routes.Route
 	s.write(w, http.StatusOK, plan)
 }
 
-// afterSnapshots makes the second half of a change as if its snapshots had been taken. Nodes are
-// then asked for their steps with the snapshots as they are: still to be taken.
+// afterSnapshots runs the second half of a change as if its snapshots had been taken. It then resets the
+// snapshots to pending, so that the node plans include taking them.
 func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotDefinition) ([]v1.ApiCallRc, error) {
 	for _, s := range wanted {
 		snapshotting.MarkComplete(tx, s)
@@ -65,7 +65,7 @@ func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotD
 	return rcs, err
 }
 
-func verdicts(in []placer.Row) []v1.PlacementDecision {
+func placementDecisions(in []placer.Row) []v1.PlacementDecision {
 	var out []v1.PlacementDecision
 	for _, v := range in {
 		row := v1.PlacementDecision{Node: v.NodeName, StoragePool: v.StoragePool, Decision: string(v.Decision), Reason: v.Reason, Code: string(v.Code)}
@@ -81,34 +81,34 @@ func verdicts(in []placer.Row) []v1.PlacementDecision {
 func diff(tx *model.Tx) []v1.PlanChange {
 	base := tx.Base()
 	var out []v1.PlanChange
-	add := func(object, name, node string, was, is bool, changed bool, details string) {
+	add := func(object, name, node string, existed, exists bool, changed bool, details string) {
 		switch {
-		case !was && is:
+		case !existed && exists:
 			out = append(out, v1.PlanChange{Object: object, Name: name, Node: node, Action: v1.PlanActionCreate, Details: details})
-		case was && !is:
+		case existed && !exists:
 			out = append(out, v1.PlanChange{Object: object, Name: name, Node: node, Action: v1.PlanActionDestroy, Details: details})
 		case changed:
 			out = append(out, v1.PlanChange{Object: object, Name: name, Node: node, Action: v1.PlanActionModify, Details: details})
 		}
 	}
 	for _, n := range tx.Touched().Nodes {
-		a, was := base.Nodes.Get(n)
-		b, is := tx.Nodes.Get(n)
-		add("node", n, "", was, is, was && is && a != b, "")
+		a, existed := base.Nodes.Get(n)
+		b, exists := tx.Nodes.Get(n)
+		add("node", n, "", existed, exists, existed && exists && a != b, "")
 	}
 	for _, p := range tx.Touched().Pools {
-		a, was := base.Pools.Get(p[0], p[1])
-		b, is := tx.Pools.Get(p[0], p[1])
-		add("storage-pool", p[1], p[0], was, is, was && is && a != b, "")
+		a, existed := base.Pools.Get(p[0], p[1])
+		b, exists := tx.Pools.Get(p[0], p[1])
+		add("storage-pool", p[1], p[0], existed, exists, existed && exists && a != b, "")
 	}
 	for _, d := range tx.Touched().Definitions {
-		a, was := base.Definitions.Get(d)
-		b, is := tx.Definitions.Get(d)
-		add("resource-definition", d, "", was, is && (b.Deleting == nil || b.Rollback != nil), was && is && a != b, sizes(a, b))
-		for _, r := range bothReplicas(base, tx.World, d) {
-			ra, was := base.Resources.Get(d, r)
-			rb, is := tx.Resources.Get(d, r)
-			add("resource", d, r, was && ra.Deleting == nil, is && rb.Deleting == nil, was && is && ra != rb, poolsOf(rb))
+		a, existed := base.Definitions.Get(d)
+		b, exists := tx.Definitions.Get(d)
+		add("resource-definition", d, "", existed, exists && (b.Deleting == nil || b.Rollback != nil), existed && exists && a != b, describeVolumes(a, b))
+		for _, r := range replicaNodes(base, tx.World, d) {
+			ra, existed := base.Resources.Get(d, r)
+			rb, exists := tx.Resources.Get(d, r)
+			add("resource", d, r, existed && ra.Deleting == nil, exists && rb.Deleting == nil, existed && exists && ra != rb, describePool(rb))
 		}
 	}
 	diffTables(base, tx.World, add)
@@ -118,7 +118,7 @@ func diff(tx *model.Tx) []v1.PlanChange {
 	return out
 }
 
-func sizes(a, b *model.Definition) string {
+func describeVolumes(a, b *model.Definition) string {
 	if a == nil || b == nil {
 		if b != nil {
 			if len(b.Volumes) == 1 {
@@ -136,14 +136,14 @@ func sizes(a, b *model.Definition) string {
 	return ""
 }
 
-func poolsOf(r *model.Resource) string {
+func describePool(r *model.Resource) string {
 	if r == nil || len(r.Volumes) == 0 {
 		return ""
 	}
 	return "in storage pool " + r.Volumes[0].Pool
 }
 
-func bothReplicas(a, b *model.World, d string) []string {
+func replicaNodes(a, b *model.World, d string) []string {
 	seen := map[string]bool{}
 	var out []string
 	for _, w := range []*model.World{a, b} {

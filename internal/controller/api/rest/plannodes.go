@@ -17,24 +17,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// planTime bounds how long one satellite may take to plan.
-const planTime = 20 * time.Second
+// planTimeout limits how long one satellite may take to compute its plan.
+const planTimeout = 20 * time.Second
 
-// planPhases bounds how far ahead a plan looks where nodes go in step.
-const planPhases = 6
+// maxPlanPhases limits how many phases of a multi-node workflow a plan simulates.
+const maxPlanPhases = 6
 
-// afterOthers begins the reason of a step that waits for other nodes.
-const afterOthers = "once the other nodes have done their part: "
+// laterPhasePrefix is prepended to the reason of a step that waits for other nodes.
+const laterPhasePrefix = "after the other nodes have completed their steps: "
 
-// nodePlans asks every satellite concerned what it would do, all at once: at first, and
-// after each gate at which nodes wait for each other.
+// nodePlans asks all affected satellites concurrently for their planned steps: once for the initial change,
+// and again for each later phase in which nodes wait for each other.
 func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*model.SnapshotDefinition) []v1.NodePlan {
 	touched := tx.Touched()
 	out := map[string]v1.NodePlan{}
 	later := false
 	add := func(base, now *model.World) {
-		for node, p := range s.phase(ctx, s.planSets(base, now, touched)) {
-			out[node] = joined(out[node], p, later)
+		for node, p := range s.planPhase(ctx, s.planSets(base, now, touched)) {
+			out[node] = mergePlans(out[node], p, later)
 		}
 		later = true
 	}
@@ -46,7 +46,7 @@ func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mode
 		add(tx.Base(), first.World)
 	}
 	base, now := tx.Base(), tx.World
-	for phase := 0; now != nil && phase < planPhases; phase++ {
+	for phase := 0; now != nil && phase < maxPlanPhases; phase++ {
 		add(base, now)
 		base, now = now, flows.Simulate(now, slices.Sorted(maps.Values(touched.Definitions)))
 	}
@@ -58,10 +58,10 @@ func (s *Server) nodePlans(ctx context.Context, tx *model.Tx, snapshots ...*mode
 	return plans
 }
 
-// planSets are the instructions by node that differ between two worlds.
+// planSets returns, for each node, the instructions that differ between two Worlds.
 func (s *Server) planSets(base, now *model.World, touched model.Touched) map[string]*wire.Set {
 	sets := map[string]*wire.Set{}
-	for _, ref := range concern(base, now, touched, &routes.Request{}).replicas {
+	for _, ref := range pendingWorkOf(base, now, touched, &routes.Request{}).replicas {
 		set := sets[ref.node]
 		if set == nil {
 			set = &wire.Set{Fence: s.cfg.Satellites.Fence()}
@@ -77,7 +77,7 @@ func (s *Server) planSets(base, now *model.World, touched model.Touched) map[str
 	return sets
 }
 
-func (s *Server) phase(ctx context.Context, sets map[string]*wire.Set) map[string]v1.NodePlan {
+func (s *Server) planPhase(ctx context.Context, sets map[string]*wire.Set) map[string]v1.NodePlan {
 	out := make(map[string]v1.NodePlan, len(sets))
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -93,29 +93,29 @@ func (s *Server) phase(ctx context.Context, sets map[string]*wire.Set) map[strin
 	return out
 }
 
-// joined adds the steps of a later phase that are not planned yet: each phase is planned
-// from what the machine shows now.
-func joined(have, more v1.NodePlan, later bool) v1.NodePlan {
-	if have.Node == "" {
-		have = more
-		have.Steps = nil
+// mergePlans appends the steps of a later phase that are not planned yet. Duplicates occur because each phase
+// is planned against the current state of the node.
+func mergePlans(merged, next v1.NodePlan, later bool) v1.NodePlan {
+	if merged.Node == "" {
+		merged = next
+		merged.Steps = nil
 	}
-	for _, st := range more.Steps {
+	for _, st := range next.Steps {
 		if later && st.Command == "" {
-			// What is in the way of a later phase now need not be then.
+			// What blocks a later phase now may be resolved by the time that the phase runs.
 			continue
 		}
-		if slices.ContainsFunc(have.Steps, func(o v1.PlanStep) bool {
+		if slices.ContainsFunc(merged.Steps, func(o v1.PlanStep) bool {
 			return o.Resource == st.Resource && o.Command == st.Command && st.Command != ""
 		}) {
 			continue
 		}
 		if later {
-			st.Reason = afterOthers + st.Reason
+			st.Reason = laterPhasePrefix + st.Reason
 		}
-		have.Steps = append(have.Steps, st)
+		merged.Steps = append(merged.Steps, st)
 	}
-	return have
+	return merged
 }
 
 func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.NodePlan {
@@ -123,7 +123,7 @@ func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.Nod
 	if !ok {
 		return v1.NodePlan{Node: node, Reason: describe.OfflineReason(s.cfg.Engine.World(), node)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, planTime)
+	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 	a, err := peer.Plan(ctx, wire.PlanRequest{Set: set})
 	if err != nil {
@@ -136,7 +136,7 @@ func planSteps(in []wire.PlanStep) []v1.PlanStep {
 	var out []v1.PlanStep
 	for _, st := range in {
 		step := v1.PlanStep{Resource: st.Resource, Layer: string(st.Layer), Command: st.Command, Reason: st.Reason, Effect: st.Effect, Destructive: st.Destructive}
-		// What concerns the whole resource has no volume.
+		// A step that applies to the entire resource has no volume.
 		if nr := int32(st.Volume); nr >= 0 {
 			step.Volume = &nr
 		}

@@ -6,11 +6,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// addChange notes one change of a plan.
-type addChange func(object, name, node string, was, is bool, changed bool, details string)
+// addChange records one change in a plan.
+type addChange func(object, name, node string, existed, exists bool, changed bool, details string)
 
-// diffTables lists the changes of objects that make no node do anything by
-// themselves.
+// diffTables lists the changes to objects that do not directly cause work on any node.
 func diffTables(base, now *model.World, add addChange) {
 	diffTable(base.Controllers, now.Controllers, "controller", func(*model.Controller) []string { return []string{"controller"} }, add)
 	diffTable(base.PoolDefinitions, now.PoolDefinitions, "storage-pool-definition", func(p *model.PoolDefinition) []string { return []string{p.Name} }, add)
@@ -23,14 +22,14 @@ func diffTables(base, now *model.World, add addChange) {
 		func(c *model.ResourceConnection) []string { return []string{c.Definition, c.A, c.B} }, add)
 }
 
-// diffFiles is diffTable for external files, whose paths are compared with case.
+// diffFiles is diffTable for external files, whose paths are case-sensitive.
 func diffFiles(base, now *model.World, add addChange) {
 	for f := range now.Files.All {
-		old, was := base.File(f.Path)
-		add("external-file", f.Path, "", was, true, was && old != f, "")
+		old, existed := base.File(f.Path)
+		add("external-file", f.Path, "", existed, true, existed && old != f, "")
 	}
 	for f := range base.Files.All {
-		if _, is := now.File(f.Path); !is {
+		if _, exists := now.File(f.Path); !exists {
 			add("external-file", f.Path, "", true, false, false, "")
 		}
 	}
@@ -38,11 +37,11 @@ func diffFiles(base, now *model.World, add addChange) {
 
 func diffTable[T any](base, now model.Table[T], object string, parts func(*T) []string, add addChange) {
 	for x := range now.All {
-		old, was := base.Get(parts(x)...)
-		add(object, strings.Join(parts(x), "/"), "", was, true, was && old != x, "")
+		old, existed := base.Get(parts(x)...)
+		add(object, strings.Join(parts(x), "/"), "", existed, true, existed && old != x, "")
 	}
 	for x := range base.All {
-		if _, is := now.Get(parts(x)...); !is {
+		if _, exists := now.Get(parts(x)...); !exists {
 			add(object, strings.Join(parts(x), "/"), "", true, false, false, "")
 		}
 	}

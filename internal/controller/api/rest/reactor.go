@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// reactorTime bounds how long a command about services may take: they may stop slowly.
-const reactorTime = 6 * time.Minute
+// reactorTimeout limits how long a promoter command may take. Services can be slow to stop.
+const reactorTimeout = 6 * time.Minute
 
-// reactorCommand is a request for a command about the services of nodes.
+// reactorCommand parses a request to run a promoter command on nodes.
 func reactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, err error) {
 	cmd.Verb = r.PathValue("verb")
 	switch cmd.Verb {
@@ -26,29 +26,29 @@ func reactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, e
 		err = decode(r, &in, false)
 		nodes, cmd.Name, cmd.Wait = in.Nodes, in.Resource, in.Wait
 		if err == nil && cmd.Verb == "evict" && cmd.Name == "" {
-			err = apierror.New(v1.FailInvalidRequest, "The request does not say what services are to go to another node.").
-				Because("field 'resource' is missing").Fix("Name their configuration file; the verb status lists them.")
+			err = apierror.New(v1.FailInvalidRequest, "The request does not specify which services to evict.").
+				Because("field 'resource' is missing").Fix("Specify their configuration file; the status command lists the files.")
 		}
 	case "disable", "enable", "restart":
 		var in v1.ReactorPluginRequest
 		err = decode(r, &in, false)
 		nodes, cmd.Name, cmd.Now = in.Nodes, in.Config, in.Now
 		if err == nil && cmd.Name == "" {
-			err = apierror.New(v1.FailInvalidRequest, "The request does not say which services it is about.").
-				Because("field 'config' is missing").Fix("Name their configuration file; the verb status lists them.")
+			err = apierror.New(v1.FailInvalidRequest, "The request does not specify which services to change.").
+				Because("field 'config' is missing").Fix("Specify their configuration file; the status command lists the files.")
 		}
 	default:
-		err = apierror.New(v1.FailInvalidRequest, "There is no command '%s' for services.", cmd.Verb).
+		err = apierror.New(v1.FailInvalidRequest, "Unknown service command '%s'.", cmd.Verb).
 			Because("the path ends with an unknown verb").Fix("Use status, evict, disable, enable or restart.")
 	}
 	if err == nil && len(nodes) == 0 {
-		err = apierror.New(v1.FailInvalidRequest, "The request names no node.").Because("field 'nodes' is empty").Fix("Name at least one node.")
+		err = apierror.New(v1.FailInvalidRequest, "The request specifies no node.").Because("field 'nodes' is empty").Fix("Specify at least one node.")
 	}
 	return nodes, cmd, err
 }
 
-// reactor runs a command about services on nodes, and answers what each of them has said. What
-// has failed on one node is told among the answers.
+// reactor runs a promoter command on nodes and returns the result from each node. A failure on one node is
+// reported in that node's result.
 func (s *Server) reactor(r *http.Request) (any, error) {
 	nodes, cmd, err := reactorCommand(r)
 	if err != nil {
@@ -61,10 +61,10 @@ func (s *Server) reactor(r *http.Request) (any, error) {
 			return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 		}
 	}
-	if dryRun(r) && cmd.Verb != "status" {
-		return v1.Plan{Messages: []v1.ApiCallRc{apicall.Info(v1.Modified, "The services would be told to "+cmd.Verb+" on the nodes.")}}, nil
+	if isDryRun(r) && cmd.Verb != "status" {
+		return v1.Plan{Messages: []v1.ApiCallRc{apicall.Info(v1.Modified, "The command '"+cmd.Verb+"' would be run for the services on the nodes.")}}, nil
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), reactorTime)
+	ctx, cancel := context.WithTimeout(r.Context(), reactorTimeout)
 	defer cancel()
 	cmd.Fence = s.cfg.Satellites.Fence()
 	out := make([]v1.ReactorExecResponse, len(nodes))
@@ -84,7 +84,7 @@ func (s *Server) reactorOn(ctx context.Context, node string, cmd wire.ReactorReq
 	if ok {
 		a, err = peer.Reactor(ctx, cmd)
 	} else {
-		err = offline(s.cfg.Engine.World(), node)
+		err = offlineError(s.cfg.Engine.World(), node)
 	}
 	if err != nil {
 		out.ExitCode, out.StderrUtf8 = -1, err.Error()

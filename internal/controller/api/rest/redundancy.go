@@ -10,35 +10,35 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// copies counts the replicas of a definition.
-type copies struct {
-	// diskful have the data or are to get it; syncing are those of them that still
-	// have to; leaving have it and go once others have it.
+// replicaCounts counts the replicas of a resource definition.
+type replicaCounts struct {
+	// diskful replicas have the data or will receive it. syncing is the subset that still has to receive it.
+	// leaving replicas have the data and are deleted once their replacements have it.
 	diskful, syncing, leaving, diskless int
-	// unreplicated reports whether the disks have different data.
+	// unreplicated is true if each disk holds its own independent data.
 	unreplicated bool
 }
 
-// redundancy compares how many copies of the data there are and would be.
+// redundancy compares the number of replicas before and after a transaction.
 func redundancy(tx *model.Tx) []v1.RedundancyChange {
 	var out []v1.RedundancyChange
 	for _, d := range tx.Touched().Definitions {
-		before, after := count(tx.Base(), d), count(tx.World, d)
+		before, after := countReplicas(tx.Base(), d), countReplicas(tx.World, d)
 		if before == after {
 			continue
 		}
 		c := v1.RedundancyChange{Resource: d, Before: before.String(), After: after.String()}
 		switch now, _ := tx.Definitions.Get(d); {
 		case now != nil && now.Rollback != nil:
-			c.Warning = "the replicas would be made anew from snapshot '" + now.Rollback.Snapshot + "'; what was written since would be lost"
+			c.Warning = "the replicas would be recreated from snapshot '" + now.Rollback.Snapshot + "'; all data written since then would be lost"
 		case after.diskful == 0 && before.diskful > 0:
-			c.Warning = "the last copy of the data would be destroyed"
+			c.Warning = "the last replica of the data would be destroyed"
 		case before.unreplicated && after.diskful < before.diskful:
 			c.Warning = "the data on the deleted disk would be destroyed: the resource is not replicated"
 		case after.unreplicated:
 			c.Warning = "the disks are not replicated: the loss of one disk would lose its data"
 		case after.diskful < before.diskful && after.diskful == 1:
-			c.Warning = "one copy would be left: the loss of one disk would lose the data"
+			c.Warning = "only one replica would remain: the loss of one disk would lose the data"
 		}
 		out = append(out, c)
 	}
@@ -46,8 +46,8 @@ func redundancy(tx *model.Tx) []v1.RedundancyChange {
 	return out
 }
 
-func count(w *model.World, d string) copies {
-	n := copies{unreplicated: replica.Unreplicated(w, d) != nil}
+func countReplicas(w *model.World, d string) replicaCounts {
+	n := replicaCounts{unreplicated: replica.Unreplicated(w, d) != nil}
 	leaving := map[string]bool{}
 	for r := range w.Resources.Under(d) {
 		if from := r.Props[replica.KeyMigrateFrom]; from != "" && r.Deleting == nil {
@@ -70,17 +70,17 @@ func count(w *model.World, d string) copies {
 	return n
 }
 
-// String is how users read it, such as "3 diskful (1 after its sync), 1 diskless".
-func (n copies) String() string {
+// String formats the counts for users, for example "3 diskful (1 still syncing), 1 diskless".
+func (n replicaCounts) String() string {
 	parts := []string{fmt.Sprintf("%d diskful", n.diskful)}
 	if n.unreplicated {
 		parts[0] += " (not replicated)"
 	}
 	if n.syncing > 0 {
-		parts[0] += fmt.Sprintf(" (%d after its sync)", n.syncing)
+		parts[0] += fmt.Sprintf(" (%d still syncing)", n.syncing)
 	}
 	if n.leaving > 0 {
-		parts = append(parts, fmt.Sprintf("%d more until replaced", n.leaving))
+		parts = append(parts, fmt.Sprintf("%d awaiting replacement", n.leaving))
 	}
 	if n.diskless > 0 {
 		parts = append(parts, fmt.Sprintf("%d diskless", n.diskless))

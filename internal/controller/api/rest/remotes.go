@@ -14,90 +14,92 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// reachLimit is how long a remote may take to show that it works.
-const reachLimit = 30 * time.Second
+// remoteProbeTimeout limits how long the test of a remote may take.
+const remoteProbeTimeout = 30 * time.Second
 
-// meetLimit is how long another cluster may take to say who it is.
-const meetLimit = 5 * time.Second
+// clusterProbeTimeout limits how long another cluster may take to report its identity.
+const clusterProbeTimeout = 5 * time.Second
 
-// catalogueLimit is how long it may take to read what backups a remote has.
-const catalogueLimit = 4 * time.Minute
+// catalogTimeout limits how long loading the backup catalog of a remote may take.
+const catalogTimeout = 4 * time.Minute
 
-// reach asks the remote that a call is about, where it needs to know something of it.
-func (s *Server) reach(r *http.Request, rt routes.Route, req *routes.Request) (err error) {
-	if rt.From != nil {
-		address, err := rt.From(s.cfg.Engine.World(), req)
+// prepareRemote performs the network operations that a route requires before it runs: it checks the caller's
+// address, loads the backup catalog, and probes the remote or the other cluster.
+func (s *Server) prepareRemote(r *http.Request, rt routes.Route, req *routes.Request) (err error) {
+	if rt.AllowedSource != nil {
+		address, err := rt.AllowedSource(s.cfg.Engine.World(), req)
 		if err == nil {
-			err = comesFrom(r, address)
+			err = checkSource(r, address)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if rt.Catalogue {
-		ctx, cancel := context.WithTimeout(r.Context(), catalogueLimit)
+	if rt.NeedsCatalog {
+		ctx, cancel := context.WithTimeout(r.Context(), catalogTimeout)
 		defer cancel()
-		if req.Catalogue, err = s.cfg.Catalogue(ctx, req.Param("remote")); err != nil {
-			return remoteFault(err)
+		if req.Catalog, err = s.cfg.LoadCatalog(ctx, req.Param("remote")); err != nil {
+			return remoteError(err)
 		}
 	}
-	if rt.Meet != nil {
-		if req.Other, err = rt.Meet(s.cfg.Engine.World(), req); err != nil {
+	if rt.ProbeCluster != nil {
+		if req.Other, err = rt.ProbeCluster(s.cfg.Engine.World(), req); err != nil {
 			return err
 		}
-		s.meet(r.Context(), req.Other)
+		s.probeCluster(r.Context(), req.Other)
 	}
-	if rt.Reach == nil {
+	if rt.ProbeRemote == nil {
 		return nil
 	}
-	remote, err := rt.Reach(s.cfg.Engine.World(), req)
+	remote, err := rt.ProbeRemote(s.cfg.Engine.World(), req)
 	if err != nil || remote == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), reachLimit)
+	ctx, cancel := context.WithTimeout(r.Context(), remoteProbeTimeout)
 	defer cancel()
-	return remoteFault(s.cfg.Reach(ctx, *remote))
+	return remoteError(s.cfg.ProbeRemote(ctx, *remote))
 }
 
-// comesFrom refuses a call that does not come from the host of a URL.
-func comesFrom(r *http.Request, address string) error {
+// checkSource rejects a request that does not come from the host in the given URL.
+func checkSource(r *http.Request, address string) error {
 	caller, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return fmt.Errorf("find out who calls: %w", err)
+		return fmt.Errorf("parse the caller's address: %w", err)
 	}
 	u, err := url.Parse(address)
 	if err != nil {
-		return fmt.Errorf("read the address of a remote: %w", err)
+		return fmt.Errorf("parse the address of a remote: %w", err)
 	}
-	known := []string{u.Hostname()}
+	addrs := []string{u.Hostname()}
 	if _, err := netip.ParseAddr(u.Hostname()); err != nil {
-		if known, err = net.DefaultResolver.LookupHost(r.Context(), u.Hostname()); err != nil {
-			return remoteFault(fmt.Errorf("find out whether the caller is %s: %w", u.Hostname(), err))
+		if addrs, err = net.DefaultResolver.LookupHost(r.Context(), u.Hostname()); err != nil {
+			return remoteError(fmt.Errorf("resolve %s to verify the caller: %w", u.Hostname(), err))
 		}
 	}
-	for _, k := range known {
+	for _, k := range addrs {
 		if a, err := netip.ParseAddr(k); err == nil && a.Unmap() == caller.Addr().Unmap() {
 			return nil
 		}
 	}
-	return apierror.New(v1.FailAccessDeniedCommand, "The call is not taken from %s.", caller.Addr().Unmap()).
-		Because("the remote of that cluster is at %s", u.Hostname()).Fix("Correct its address on this cluster with 'remote modify linstor'.")
+	return apierror.New(v1.FailAccessDeniedCommand, "Requests from %s are not accepted.", caller.Addr().Unmap()).
+		Because("the remote for that cluster has the address %s", u.Hostname()).Fix("Correct its address on this cluster with 'remote modify linstor'.")
 }
 
-// meet asks another cluster who it is. It need not run yet: what is stored of it is used later.
-func (s *Server) meet(ctx context.Context, other *routes.OtherCluster) {
-	if other == nil || s.cfg.Meet == nil {
+// probeCluster queries the identity of another cluster. A failure is recorded but is not fatal, because the
+// cluster does not have to be running yet.
+func (s *Server) probeCluster(ctx context.Context, other *routes.OtherCluster) {
+	if other == nil || s.cfg.ProbeCluster == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, meetLimit)
+	ctx, cancel := context.WithTimeout(ctx, clusterProbeTimeout)
 	defer cancel()
-	other.Problem = s.cfg.Meet(ctx, other)
+	other.Err = s.cfg.ProbeCluster(ctx, other)
 }
 
-// remoteFault says of an error without words of its own that it is about the remote.
-func remoteFault(err error) error {
-	if _, named := apierror.As(err); named || err == nil {
+// remoteError wraps an error that is not already an API error as a problem with the remote.
+func remoteError(err error) error {
+	if _, isAPIError := apierror.As(err); isAPIError || err == nil {
 		return err
 	}
-	return apierror.New(v1.FailInvalidBackupConfig, "The remote cannot be used.").Because("%v", err).Fix("Check that it runs and can be reached from the controller.").Wrap(err)
+	return apierror.New(v1.FailInvalidBackupConfig, "Cannot use the remote.").Because("%v", err).Fix("Check that it is running and reachable from the controller.").Wrap(err)
 }

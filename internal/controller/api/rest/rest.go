@@ -1,9 +1,9 @@
-// Package rest is the HTTP adapter of the API: it decodes requests, runs the pure
-// routes of package object through the engine, waits for the satellites concerned
-// and writes the answers. It alone knows the quirks of the API's dialect.
+// Package rest is the HTTP layer of the API. It decodes requests, runs the pure functions of package routes
+// through the engine, waits for the affected satellites and writes the responses. The quirks of LINSTOR's
+// wire format are confined to this package.
 //
-// Invariant: every error answer is a list of ApiCallRc entries, and its HTTP
-// status follows from the return code.
+// Invariant: every error response is a list of ApiCallRc entries, and its HTTP status is derived from the
+// return code.
 package rest
 
 import (
@@ -26,16 +26,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/link"
 )
 
-// Satellites is what the adapter needs of the link.
+// Satellites is the part of the satellite link that the server uses.
 type Satellites interface {
 	Peer(node string) (link.Peer, bool)
 	Fence() wire.Fence
 	Reconnect(node string)
-	// Rescan has a node look anew at its part of a resource, and report.
+	// Rescan makes a node scan its replica of a resource again and report the result.
 	Rescan(node, definition string)
 }
 
-// Config is what a server is made of.
+// Config contains the dependencies and settings of a Server.
 type Config struct {
 	Engine     *engine.Engine
 	Satellites Satellites
@@ -44,70 +44,72 @@ type Config struct {
 	Log        *slog.Logger
 	Now        func() time.Time
 	Version    v1.ControllerVersion
-	// Settings is the configuration as GET /controller/config shows it.
+	// Settings is the configuration that GET /controller/config returns.
 	Settings v1.ControllerConfig
 	// SetLogLevel changes the level of the running controller.
 	SetLogLevel func(v1.LogLevel)
-	// LogLevel is the level that the running controller has; nil shows the configured one.
+	// LogLevel returns the current log level. If it is nil, the configured level is reported.
 	LogLevel func() v1.LogLevel
-	// Wait is how long a call waits for satellites unless it says otherwise.
+	// Wait is the default time that a request waits for satellites.
 	Wait time.Duration
-	// Invite makes a join token for a node; JoinToken tells that new satellites need one.
-	Invite    func(node string) (string, error)
-	JoinToken bool
-	// Snapshots takes the snapshots that requests order.
+	// CreateJoinToken creates a join token for a node. RequireJoinToken means that new satellites need a
+	// token.
+	CreateJoinToken  func(node string) (string, error)
+	RequireJoinToken bool
+	// Snapshots takes the snapshots that requests ask for.
 	Snapshots routes.Snapshotter
-	// Compare asks all satellites what they would do by the definitions as they are.
+	// Compare asks all satellites which steps they would perform to apply the current definitions.
 	Compare func(ctx context.Context) []satlink.Comparison
-	// Reach finds out whether a remote can be reached and written.
-	Reach func(ctx context.Context, r wire.Remote) error
-	// Meet asks another cluster for its identity, and for its certificate where that is needed.
-	Meet func(ctx context.Context, other *routes.OtherCluster) error
-	// Catalogue reads what backups there are at a remote.
-	Catalogue func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
-	// Files has nodes keep their external files.
+	// ProbeRemote checks that a remote is reachable and writable.
+	ProbeRemote func(ctx context.Context, r wire.Remote) error
+	// ProbeCluster queries the identity of another cluster and, if needed, its certificate.
+	ProbeCluster func(ctx context.Context, other *routes.OtherCluster) error
+	// LoadCatalog lists the backups on a remote.
+	LoadCatalog func(ctx context.Context, remote string) (*backupmanifest.Catalog, error)
+	// Files deploys external files to the nodes.
 	Files Files
-	// Export writes all that the database holds, and CopyDir is where copies of it go; nil and
-	// empty where there is none.
-	Export  Exporter
-	CopyDir string
-	// LogDir is where support reports go; empty for nowhere. RecentLog has the controller's own
-	// newest log lines; nil for none.
+	// Export writes the entire database, and BackupDir is the directory for database backups. They are nil
+	// and empty if the database is not on disk.
+	Export    Exporter
+	BackupDir string
+	// LogDir is the directory for SOS reports, or empty if there is none. RecentLog, if set, returns the
+	// controller's most recent log lines.
 	LogDir    string
 	RecentLog func() []byte
-	// Targets keeps the gateway's targets, and TargetRoutes are their calls below /api/v2.
+	// Targets reconciles the gateway targets, and TargetRoutes are their endpoints below /api/v2.
 	Targets      Targets
 	TargetRoutes []routes.Route
-	// Metrics serves /metrics; nil leaves it out.
+	// Metrics, if set, serves /metrics.
 	Metrics http.Handler
-	// Door says who calls.
-	Door *authn.Door
-	// Audit is told of every call that was made to change something; nil is nobody.
+	// Authenticator identifies callers.
+	Authenticator *authn.Authenticator
+	// Audit, if set, is called for every mutating request.
 	Audit func(v1.AuditEntry)
-	// Observe is told of every finished call.
+	// Observe is called for every completed request.
 	Observe func(call string, status int, took time.Duration)
 }
 
 // Server serves the API.
 type Server struct {
-	cfg     Config
-	mux     *http.ServeMux
-	calls   []string
-	streams *streams
-	bounds  bounds
-	// idleZips has *gzip.Writer: a new writer takes a megabyte, and longer than a small answer does.
-	idleZips sync.Pool
+	cfg       Config
+	mux       *http.ServeMux
+	endpoints []string
+	streams   *streams
+	limits    memoryLimits
+	// gzipPool holds *gzip.Writer values. A new writer allocates a megabyte, which takes longer than sending
+	// a small response.
+	gzipPool sync.Pool
 }
 
-// New makes a server; the engine must not run yet, as the server listens to it.
+// New returns a Server. It registers a listener with the engine, so the engine must not be running yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), streams: newStreams(), bounds: newBounds()}
-	cfg.Engine.Listen(s.streams.notice)
+	s := &Server{cfg: cfg, mux: http.NewServeMux(), streams: newStreams(), limits: newMemoryLimits()}
+	cfg.Engine.Listen(s.streams.onChange)
 	for _, r := range cfg.Routes {
 		s.handle(r.Method+" /v1"+r.Path, s.route(r))
 	}
-	s.live()
-	s.gateway()
+	s.registerLiveRoutes()
+	s.registerGatewayRoutes()
 	s.handle("GET /v1/events/drbd/promotion", s.promotionEvents)
 	s.handle("GET /v1/events/nodes", s.nodeEvents)
 	s.handle("GET /v1/events/audit", s.auditEvents)
@@ -120,55 +122,56 @@ func New(cfg Config) *Server {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	began := s.cfg.Now()
-	if s.cfg.Door.Share(w.Header(), r) {
+	start := s.cfg.Now()
+	if s.cfg.Authenticator.HandleCORS(w.Header(), r) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	if p := r.URL.EscapedPath(); len(p) > 1 && strings.HasSuffix(p, "/") && !strings.HasPrefix(p, "/ui") {
-		// An escaped slash is part of a name: without it the name "n1/lost/" would lead to another call.
+		// Trim only unescaped slashes. An escaped slash is part of a name, and removing it from the name
+		// "n1/lost/" would select a different endpoint.
 		escaped := strings.TrimRight(p, "/")
 		r.URL.Path, r.URL.RawPath = r.URL.Path[:len(r.URL.Path)-len(p)+len(escaped)], escaped
 	}
-	rec := &recorder{ResponseWriter: w, status: http.StatusOK}
+	rec := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 	_, pattern := s.mux.Handler(r)
-	end := s.attend(r, pattern)
-	r, refused := s.admit(r, pattern)
-	s.respond(rec, r, pattern, refused)
-	end(r, rec.status)
+	finishAudit := s.startAudit(r, pattern)
+	r, rejection := s.authenticate(r, pattern)
+	s.respond(rec, r, pattern, rejection)
+	finishAudit(r, rec.status)
 	if s.cfg.Observe != nil {
-		s.cfg.Observe(pattern, rec.status, s.cfg.Now().Sub(began))
+		s.cfg.Observe(pattern, rec.status, s.cfg.Now().Sub(start))
 	}
 }
 
-// respond answers a call, or says why it was refused.
-func (s *Server) respond(rec *recorder, r *http.Request, pattern string, refused error) {
+// respond dispatches a request, or writes the error if the request was rejected.
+func (s *Server) respond(rec *statusRecorder, r *http.Request, pattern string, rejection error) {
 	w, done := s.compress(rec, r)
 	defer done()
-	defer s.recovered(w, r)
-	if refused == nil {
+	defer s.recoverPanic(w, r)
+	if rejection == nil {
 		var free func()
-		if free, refused = s.bounds.receive(rec, r); refused == nil {
+		if free, rejection = s.limits.reserveBody(rec, r); rejection == nil {
 			defer free()
 		}
 	}
 	switch {
-	case refused != nil:
+	case rejection != nil:
 		if r.ContentLength != 0 {
-			w.Header().Set("Connection", "close") // the rest of the body is not waited for
+			w.Header().Set("Connection", "close") // do not wait for the rest of the body
 		}
-		s.fail(w, r, refused, 0)
+		s.fail(w, r, rejection, 0)
 	case pattern != "":
 		s.mux.ServeHTTP(w, r)
 	case r.Method == http.MethodOptions:
 		w.WriteHeader(http.StatusNoContent)
 	default:
-		s.lost(w, r)
+		s.notFound(w, r)
 	}
 }
 
-// lost answers for a path or a method that does not exist.
-func (s *Server) lost(w http.ResponseWriter, r *http.Request) {
+// notFound writes the response for an unknown path or method.
+func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 	for _, m := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
 		probe := r.Clone(r.Context())
 		probe.Method = m
@@ -179,18 +182,18 @@ func (s *Server) lost(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	s.fail(w, r, apierror.New(v1.FailUnknownError, "Path '%s' not found on server.", r.URL.Path).
-		Fix("Check the path; the API is below /v1.").WithStatus(http.StatusNotFound), 0)
+		Fix("Check the path; all API paths start with /v1.").WithStatus(http.StatusNotFound), 0)
 }
 
-// recovered turns a panic of a handler into an error report.
-func (s *Server) recovered(w http.ResponseWriter, r *http.Request) {
+// recoverPanic converts a panic in a handler to an error report.
+func (s *Server) recoverPanic(w http.ResponseWriter, r *http.Request) {
 	if p := recover(); p != nil {
 		s.fail(w, r, engine.Panicked(p), 0)
 	}
 }
 
-// context bounds how long a call waits for satellites.
-func (s *Server) patience(r *http.Request) (context.Context, context.CancelFunc, error) {
+// waitContext returns a context that limits how long a request waits for satellites.
+func (s *Server) waitContext(r *http.Request) (context.Context, context.CancelFunc, error) {
 	wait := s.cfg.Wait
 	switch q := strings.ToLower(r.URL.Query().Get("wait")); q {
 	case "", "true":
@@ -199,7 +202,7 @@ func (s *Server) patience(r *http.Request) (context.Context, context.CancelFunc,
 	default:
 		d, err := time.ParseDuration(q)
 		if err != nil || d < 0 {
-			return nil, nil, apierror.New(v1.FailInvalidRequest, "'%s' is no time to wait.", q).
+			return nil, nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid timeout.", q).
 				Because("query parameter 'wait' must be a duration").Fix("Use true, false, or a duration such as 30s.").WithStatus(http.StatusBadRequest)
 		}
 		wait = d

@@ -12,50 +12,50 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// route makes a handler of a pure route.
+// route returns the HTTP handler for a route.
 func (s *Server) route(rt routes.Route) http.HandlerFunc {
 	if rt.Success == 0 {
 		rt.Success = http.StatusOK
 	}
-	// Clients modify by nothing with an empty body.
+	// Clients send an empty body for a modification without changes.
 	rt.Optional = rt.Optional || rt.Method == http.MethodPut
 	if rt.Read != nil {
-		seen := &listing{}
-		return func(w http.ResponseWriter, r *http.Request) { s.read(w, r, rt, seen) }
+		estimate := &sizeEstimate{}
+		return func(w http.ResponseWriter, r *http.Request) { s.read(w, r, rt, estimate) }
 	}
 	return func(w http.ResponseWriter, r *http.Request) { s.mutate(w, r, rt) }
 }
 
-func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, seen *listing) {
-	req := request(r, rt.Path)
+func (s *Server) read(w http.ResponseWriter, r *http.Request, rt routes.Route, estimate *sizeEstimate) {
+	req := newRequest(r, rt.Path)
 	req.Now = s.cfg.Now()
 	if rt.Body != nil {
 		req.Body = rt.Body()
 		if err := decode(r, req.Body, rt.Optional); err != nil {
-			s.failed(w, r, rt, err)
+			s.failRoute(w, r, rt, err)
 			return
 		}
 	}
-	if err := s.reach(r, rt, req); err != nil {
-		s.failed(w, r, rt, err)
+	if err := s.prepareRemote(r, rt, req); err != nil {
+		s.failRoute(w, r, rt, err)
 		return
 	}
-	done, err := share(r.Context(), s.bounds.listings, seen.weight(), listingsBytes)
+	done, err := reserve(r.Context(), s.limits.listings, estimate.weight(), listingsBytes)
 	if err != nil {
-		s.failed(w, r, rt, err)
+		s.failRoute(w, r, rt, err)
 		return
 	}
 	defer done()
 	body, err := rt.Read(s.cfg.Engine.World(), req)
 	if err != nil {
-		s.failed(w, r, rt, err)
+		s.failRoute(w, r, rt, err)
 		return
 	}
-	seen.saw(s.write(w, rt.Success, body))
+	estimate.observe(s.write(w, rt.Success, body))
 }
 
-// warningOfUnsupported returns a route that also warns of the request's fields that have no effect.
-func warningOfUnsupported(rt routes.Route) routes.Route {
+// withUnsupportedWarnings returns a route that also warns about request fields that have no effect.
+func withUnsupportedWarnings(rt routes.Route) routes.Route {
 	write := rt.Write
 	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
 		rcs, err := write(tx, req)
@@ -65,51 +65,51 @@ func warningOfUnsupported(rt routes.Route) routes.Route {
 }
 
 func (s *Server) mutate(w http.ResponseWriter, r *http.Request, rt routes.Route) {
-	req := request(r, rt.Path)
+	req := newRequest(r, rt.Path)
 	if rt.Body != nil {
 		req.Body = rt.Body()
 		if err := decode(r, req.Body, rt.Optional); err != nil {
-			s.failed(w, r, rt, err)
+			s.failRoute(w, r, rt, err)
 			return
 		}
 	}
-	rt = warningOfUnsupported(rt)
-	if err := s.reach(r, rt, req); err != nil {
-		s.failed(w, r, rt, err)
+	rt = withUnsupportedWarnings(rt)
+	if err := s.prepareRemote(r, rt, req); err != nil {
+		s.failRoute(w, r, rt, err)
 		return
 	}
-	if dryRun(r) {
+	if isDryRun(r) {
 		s.preview(w, r, rt, req)
 		return
 	}
 	if err := s.checkUnused(r, rt, *req); err != nil {
-		s.failed(w, r, rt, err)
+		s.failRoute(w, r, rt, err)
 		return
 	}
 	rcs, err := s.commit(r, rt, req)
 	if err != nil {
-		s.failed(w, r, rt, err)
+		s.failRoute(w, r, rt, err)
 		return
 	}
-	if rt.Answer != nil && !v1.HasError(rcs) {
-		s.write(w, rt.Success, rt.Answer(req, s.stamped(rt.Mask, rcs)))
+	if rt.WrapSuccess != nil && !v1.HasError(rcs) {
+		s.write(w, rt.Success, rt.WrapSuccess(req, s.stamp(rt.Mask, rcs)))
 		return
 	}
-	s.answer(w, rt.Success, rt.Mask, rcs)
+	s.respondRCs(w, rt.Success, rt.Mask, rcs)
 }
 
-// failed writes an error as the callers of a route expect it.
-func (s *Server) failed(w http.ResponseWriter, r *http.Request, rt routes.Route, err error) {
-	if rt.Failed == nil {
+// failRoute writes an error in the format that the clients of a route expect.
+func (s *Server) failRoute(w http.ResponseWriter, r *http.Request, rt routes.Route, err error) {
+	if rt.WrapError == nil {
 		s.fail(w, r, err, rt.Mask)
 		return
 	}
-	s.write(w, http.StatusInternalServerError, rt.Failed(s.entry(r, err, rt.Mask)))
+	s.write(w, http.StatusInternalServerError, rt.WrapError(s.errorRC(r, err, rt.Mask)))
 }
 
-// dryRun tells whether the caller only wants to see what would be done. What is
-// spelt unexpectedly counts as yes: it must not be done by mistake.
-func dryRun(r *http.Request) bool {
+// isDryRun reports whether the caller wants only a plan. An unrecognized value counts as true, so that a typo
+// never applies a change.
+func isDryRun(r *http.Request) bool {
 	q := r.URL.Query()
 	switch strings.ToLower(q.Get("dry_run")) {
 	case "false", "0", "no":
@@ -118,72 +118,72 @@ func dryRun(r *http.Request) bool {
 	return q.Has("dry_run")
 }
 
-// commit makes the change and waits for the satellites concerned.
+// commit applies a change and waits for the affected satellites.
 func (s *Server) commit(r *http.Request, rt routes.Route, req *routes.Request) ([]v1.ApiCallRc, error) {
-	ctx, cancel, err := s.patience(r)
+	ctx, cancel, err := s.waitContext(r)
 	if err != nil {
 		return nil, err
 	}
 	defer cancel()
 	var rcs []v1.ApiCallRc
-	var asked routes.Request
-	var early atomic.Bool
+	var applied routes.Request
+	var tooEarly atomic.Bool
 	change := func(tx *model.Tx) error {
 		if err := r.Context().Err(); err != nil {
 			return err
 		}
 		fresh := *req
 		fresh.Placements, fresh.AwaitNodes, fresh.AwaitPools, fresh.AwaitReplicas = nil, nil, nil, nil
-		fresh.Then, fresh.Undo, fresh.When, fresh.Last = nil, nil, nil, nil
+		fresh.Then, fresh.Undo, fresh.When, fresh.Finish = nil, nil, nil, nil
 		var err error
 		rcs, err = rt.Write(tx, &fresh)
-		// Nobody reads the placer's words here, and waiting may take long.
+		// Free the placer's trace, which is not used here, because the wait may be long.
 		fresh.Placements = nil
-		asked = fresh
+		applied = fresh
 		if err != nil {
-			early.Store(tooEarly(tx.Base(), err))
+			tooEarly.Store(failedWhileConnecting(tx.Base(), err))
 			return err
 		}
-		return mayChange(r, tx)
+		return authorizeChange(r, tx)
 	}
-	// Once a change has run, its result is awaited even if the client has disconnected: snapshots that
-	// it has ordered must be taken or aborted.
+	// Once a change has run, wait for its result even if the client has disconnected: the snapshots that it
+	// requested must be taken or aborted.
 	detached := context.WithoutCancel(r.Context())
 	out, err := s.cfg.Engine.Do(detached, actor(r), change)
-	if err != nil && early.Load() {
+	if err != nil && tooEarly.Load() {
 		s.awaitConnected(ctx)
 		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
-	if err != nil && s.justClosed(r, err) {
+	if err != nil && s.awaitDeviceClosed(r, err) {
 		out, err = s.cfg.Engine.Do(detached, actor(r), change)
 	}
-	if engine.MayBeStored(err) && asked.TakeSnapshots != "" {
-		s.cfg.Snapshots.Abort(detached, asked.TakeSnapshots, asked.Undo)
+	if engine.MayBeStored(err) && applied.TakeSnapshots != "" {
+		s.cfg.Snapshots.Abort(detached, applied.TakeSnapshots, applied.Undo)
 	}
 	if err != nil {
 		return nil, err
 	}
 	rcs = append(rcs, out.Notes...)
-	if asked.TakeSnapshots != "" {
-		more, then, err := s.takeSnapshots(r, &asked)
-		if err != nil || asked.Then == nil {
+	if applied.TakeSnapshots != "" {
+		more, next, err := s.takeSnapshots(r, &applied)
+		if err != nil || applied.Then == nil {
 			return append(rcs, more...), err
 		}
-		rcs, out = append(rcs, more...), then
+		rcs, out = append(rcs, more...), next
 	}
-	if asked.Last != nil {
-		more, then, err := s.finish(ctx, r, &asked)
-		rcs, out = append(rcs, more...), then
+	if applied.Finish != nil {
+		more, next, err := s.finish(ctx, r, &applied)
+		rcs, out = append(rcs, more...), next
 		if err != nil {
 			return nil, err
 		}
 	}
-	if rt.Files {
-		rcs = append(rcs, s.filesTold(r)...)
+	if rt.ChangesFiles {
+		rcs = append(rcs, s.deployFileChange(r)...)
 	}
 	if rt.NoWait {
 		return rcs, nil
 	}
-	// What rules have added is waited for like what was asked for.
-	return append(rcs, s.wait(ctx, concern(out.Base, out.World, out.Touched, &asked))...), nil
+	// Wait for the changes that rules added as well as for the requested changes.
+	return append(rcs, s.wait(ctx, pendingWorkOf(out.Base, out.World, out.Touched, &applied))...), nil
 }

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// fewElements are written at once.
-	fewElements = 100
-	// elementBytes is about what an element takes that was rendered before the list is sent.
+	// maxBufferedElements is the length of the longest list that is written in one piece.
+	maxBufferedElements = 100
+	// elementBytes is the approximate memory used by an element that was rendered before the list is sent.
 	elementBytes = 1 << 10
 )
 
-// elements gives the elements of a list that was rendered as a whole.
+// elements returns the elements of a fully rendered list as a stream.
 func elements(list reflect.Value) routes.Stream {
 	return func(yield func(any) bool) {
 		for i := range list.Len() {
@@ -27,40 +27,40 @@ func elements(list reflect.Value) routes.Stream {
 	}
 }
 
-// sendList sends a list piece by piece, and tells how much of it was in memory at a time. An
-// element that cannot be encoded ends the connection: half a list must not look like one.
+// sendList streams a list in chunks and returns the size of the largest chunk. If an element cannot be
+// encoded, it aborts the connection so that a partial list is not mistaken for a complete list.
 func (s *Server) sendList(w http.ResponseWriter, status int, list routes.Stream) int {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
 	buf.WriteByte('[')
-	most, first := 0, true
+	peak, first := 0, true
 	for e := range list {
 		if !first {
 			buf.WriteByte(',')
 		}
 		first = false
 		if err := enc.Encode(e); err != nil {
-			s.cfg.Log.Error("encode an answer", "err", err)
+			s.cfg.Log.Error("cannot encode a response", "err", err)
 			panic(http.ErrAbortHandler)
 		}
-		buf.Truncate(buf.Len() - 1) // the encoder ends each line
-		if buf.Len() >= piece {
-			most = max(most, buf.Len())
-			if !pass(w, &buf) {
-				return most
+		buf.Truncate(buf.Len() - 1) // remove the encoder's newline
+		if buf.Len() >= chunkBytes {
+			peak = max(peak, buf.Len())
+			if !flushBuffer(w, &buf) {
+				return peak
 			}
 		}
 	}
 	buf.WriteString("]\n")
-	most = max(most, buf.Len())
-	pass(w, &buf)
-	return most
+	peak = max(peak, buf.Len())
+	flushBuffer(w, &buf)
+	return peak
 }
 
-// pass sends what has come together; it is false when the client does not take it.
-func pass(w http.ResponseWriter, buf *bytes.Buffer) bool {
+// flushBuffer sends and resets the buffer. It returns false if the write fails.
+func flushBuffer(w http.ResponseWriter, buf *bytes.Buffer) bool {
 	err := send(w, buf.Bytes())
 	buf.Reset()
 	return err == nil

@@ -26,15 +26,15 @@ import (
 )
 
 const (
-	// sosTime bounds how long a node may take to gather what a support report needs.
-	sosTime = 3 * time.Minute
-	// sosSpan is how far back logs go unless the call says otherwise.
-	sosSpan = 24 * time.Hour
-	// sosAtOnce is how many nodes are asked at a time, whose answers are in memory.
-	sosAtOnce = 4
+	// sosTimeout limits how long a node may take to collect its files for an SOS report.
+	sosTimeout = 3 * time.Minute
+	// sosDefaultSpan is how far back logs are collected by default.
+	sosDefaultSpan = 24 * time.Hour
+	// sosConcurrency is how many nodes are queried at a time. Their responses are held in memory.
+	sosConcurrency = 4
 )
 
-// sosRequest is what a support report shall have.
+// sosRequest selects the contents of an SOS report.
 type sosRequest struct {
 	nodes      []string
 	since      time.Time
@@ -44,12 +44,12 @@ type sosRequest struct {
 
 func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
 	q := &routes.Request{Query: r.URL.Query()}
-	out := sosRequest{since: s.cfg.Now().Add(-sosSpan), controller: q.Bool("include-ctrl", true), query: q.Query}
+	out := sosRequest{since: s.cfg.Now().Add(-sosDefaultSpan), controller: q.Bool("include-ctrl", true), query: q.Query}
 	if text := q.Query.Get("since"); text != "" {
 		ms, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return out, apierror.New(v1.FailInvalidRequest, "'%s' is no point in time.", text).
-				Because("query parameter 'since' is no number").Fix("Give milliseconds since 1970.").WithStatus(http.StatusBadRequest)
+			return out, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid time.", text).
+				Because("query parameter 'since' is not a number").Fix("Specify a Unix time in milliseconds.").WithStatus(http.StatusBadRequest)
 		}
 		out.since = time.UnixMilli(ms)
 	}
@@ -68,7 +68,8 @@ func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
 	return out, nil
 }
 
-// sosNodes are the nodes asked for, those with the resources asked for, or all.
+// sosNodes returns the requested nodes and the nodes that have the requested resources, or all nodes if the
+// request specifies neither.
 func sosNodes(w *model.World, q *routes.Request) (out []string) {
 	named, excluded := routes.NameFilter(q, "nodes"), routes.NameFilter(q, "exclude")
 	for n := range w.Nodes.All {
@@ -84,18 +85,18 @@ func sosNodes(w *model.World, q *routes.Request) (out []string) {
 	return out
 }
 
-// createSOS writes a support report into the controller's log folder.
+// createSOS writes an SOS report to the controller's log directory.
 func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskCreate
 	req, err := s.sosRequest(r)
 	if err == nil && s.cfg.LogDir == "" {
-		err = apierror.New(v1.FailUnknownError, "The report cannot be written to a file.").Because("this controller keeps no logs on disk").
+		err = apierror.New(v1.FailUnknownError, "Cannot write the report to a file.").Because("this controller stores no logs on disk").
 			Fix("Use 'sos-report download'.")
 	}
 	now := s.cfg.Now()
 	path := filepath.Join(s.cfg.LogDir, sosreport.Name(now))
-	if err == nil && dryRun(r) {
-		s.done(w, r, mask, v1.ApiCallRc{RetCode: v1.Created, Message: "The report would be written to " + path + "."})
+	if err == nil && isDryRun(r) {
+		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.Created, Message: "The report would be written to " + path + "."})
 		return
 	}
 	if err == nil {
@@ -105,11 +106,11 @@ func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.answer(w, http.StatusCreated, mask, []v1.ApiCallRc{{RetCode: v1.Created, Message: "The report was written to " + path + " on the controller's host.",
-		Details: "Secrets are masked in it.", ObjRefs: map[string]string{"path": path}}})
+	s.respondRCs(w, http.StatusCreated, mask, []v1.ApiCallRc{{RetCode: v1.Created, Message: "The report was written to " + path + " on the controller host.",
+		Details: "Secrets in the report are masked.", ObjRefs: map[string]string{"path": path}}})
 }
 
-// downloadSOS sends a support report while it is made.
+// downloadSOS streams an SOS report while it is generated.
 func (s *Server) downloadSOS(w http.ResponseWriter, r *http.Request) {
 	req, err := s.sosRequest(r)
 	if err != nil {
@@ -121,8 +122,8 @@ func (s *Server) downloadSOS(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Disposition", "attachment; filename="+sosreport.Name(now))
 	w.WriteHeader(http.StatusOK)
 	if err := s.writeSOS(r.Context(), w, req, now); err != nil {
-		s.cfg.Log.Warn("send a support report", "err", err)
-		panic(http.ErrAbortHandler) // half a report must not look like one
+		s.cfg.Log.Warn("cannot send an SOS report", "err", err)
+		panic(http.ErrAbortHandler) // a partial report must not look complete
 	}
 }
 
@@ -132,28 +133,28 @@ func (s *Server) writeSOS(ctx context.Context, to io.Writer, req sosRequest, now
 	if req.controller {
 		a.Add("_Controller", s.controllerFiles(ctx, req)...)
 	}
-	type answer struct {
+	type result struct {
 		node  string
 		files []wire.CollectedFile
 	}
-	answers, room := make(chan answer), make(chan struct{}, sosAtOnce)
+	results, slots := make(chan result), make(chan struct{}, sosConcurrency)
 	for _, n := range req.nodes {
 		go func() {
-			room <- struct{}{}
-			answers <- answer{n, s.nodeFiles(ctx, n, req.since)}
+			slots <- struct{}{}
+			results <- result{n, s.nodeFiles(ctx, n, req.since)}
 		}()
 	}
 	for range req.nodes {
-		got := <-answers
+		got := <-results
 		a.Add(got.node, got.files...)
-		<-room
+		<-slots
 	}
 	return a.Close()
 }
 
-// nodeFiles asks a node. What it cannot tell is said in a file of its own.
+// nodeFiles collects the files of a node. A failure is recorded in a separate file.
 func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []wire.CollectedFile {
-	ctx, cancel := context.WithTimeout(ctx, sosTime)
+	ctx, cancel := context.WithTimeout(ctx, sosTimeout)
 	defer cancel()
 	reports := s.reportFiles(node, since)
 	peer, ok := s.cfg.Satellites.Peer(node)
@@ -162,7 +163,7 @@ func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []
 	if ok {
 		a, err = peer.Collect(ctx, wire.CollectRequest{Fence: s.cfg.Satellites.Fence(), Since: since})
 	} else {
-		err = offline(s.cfg.Engine.World(), node)
+		err = offlineError(s.cfg.Engine.World(), node)
 	}
 	if err != nil {
 		a.Files = append(a.Files, wire.CollectedFile{Name: "satellite.io_exc", Data: redact.Text([]byte(err.Error() + "\n"))})
@@ -170,18 +171,19 @@ func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []
 	return append(a.Files, reports...)
 }
 
-// reportFiles are the error reports of a node; an empty name stands for the controller.
+// reportFiles returns the error reports of a node, or those of the controller if node is empty.
 func (s *Server) reportFiles(node string, since time.Time) (out []wire.CollectedFile) {
 	for _, e := range s.cfg.Reports.List() {
 		ofNode := strings.EqualFold(e.Module, "Satellite") && model.Key(e.NodeName) == model.Key(node)
-		if (ofNode || node == "" && !strings.EqualFold(e.Module, "Satellite")) && e.ErrorTime >= since.UnixMilli() {
+		ofController := node == "" && !strings.EqualFold(e.Module, "Satellite")
+		if (ofNode || ofController) && e.ErrorTime >= since.UnixMilli() {
 			out = append(out, wire.CollectedFile{Name: "logs/" + e.Filename, Data: redact.Text([]byte(e.Text))})
 		}
 	}
 	return out
 }
 
-// sosLists are the calls whose answers go into a report, by the file they go into.
+// sosLists maps file names in an SOS report to the endpoints whose responses they contain.
 func sosLists() map[string]string {
 	return map[string]string{
 		"node-list.json": "/nodes", "stor-pool-list.json": "/view/storage-pools", "resource-group-list.json": "/resource-groups",
@@ -191,7 +193,7 @@ func sosLists() map[string]string {
 	}
 }
 
-// controllerFiles is what the controller knows itself.
+// controllerFiles returns the controller's part of an SOS report.
 func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.CollectedFile {
 	out := s.reportFiles("", req.since)
 	add := func(name string, v any, err error) {
@@ -208,7 +210,7 @@ func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.Col
 	for name, path := range sosLists() {
 		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool { return rt.Method == "GET" && rt.Path == path })
 		if i < 0 {
-			add(name, nil, fmt.Errorf("there is no call GET %s", path))
+			add(name, nil, fmt.Errorf("no such endpoint: GET %s", path))
 			continue
 		}
 		v, err := s.cfg.Routes[i].Read(w, &routes.Request{Query: url.Values{"with_volume_definitions": {"true"}}, Now: s.cfg.Now()})
@@ -225,18 +227,18 @@ func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.Col
 	return out
 }
 
-// maskedDatabase is the exported database, without the kinds of records that are secrets.
+// maskedDatabase returns a database export without the data of record kinds that contain secrets.
 func (s *Server) maskedDatabase(ctx context.Context) any {
 	var text strings.Builder
 	if s.cfg.Export == nil {
 		return "the database cannot be exported"
 	}
 	if err := s.cfg.Export(ctx, &text); err != nil {
-		return "the database could not be exported: " + err.Error()
+		return "cannot export the database: " + err.Error()
 	}
 	var doc map[string]any
 	if err := json.Unmarshal([]byte(text.String()), &doc); err != nil {
-		return "the export could not be read"
+		return "cannot parse the database export"
 	}
 	records, _ := doc["records"].([]any)
 	for _, r := range records {
@@ -245,7 +247,7 @@ func (s *Server) maskedDatabase(ctx context.Context) any {
 		case "authority", "token", "key-value-store", "external-file", "remote", "gateway-target":
 			rec["data"] = "not shown"
 		}
-		rec["name"] = rec["key"] // the masks take a key for a secret
+		rec["name"] = rec["key"] // redaction would mask a field named "key"
 		delete(rec, "key")
 	}
 	return doc

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkUnused refuses the deletion of an unreplicated resource or of one of its volumes if a node
-// finds a device open. Without DRBD the controller learns of that only with the next scan, and the
-// disks on the other nodes would be destroyed before the node that uses its disk refuses.
+// checkUnused rejects the deletion of an unreplicated resource or one of its volumes if a device is open on
+// any node. Without DRBD, the controller learns of an open device only at the next scan, so the disks on
+// other nodes would be destroyed before the node that uses its disk rejects the deletion.
 func (s *Server) checkUnused(r *http.Request, rt routes.Route, req routes.Request) error {
 	name := req.Param("resource")
 	allNodes := rt.Method == http.MethodDelete && name != "" && req.Param("node") == ""
@@ -27,7 +27,7 @@ func (s *Server) checkUnused(r *http.Request, rt routes.Route, req routes.Reques
 		if _, err := rt.Write(tx, &req); err != nil {
 			return err
 		}
-		return mayChange(r, tx)
+		return authorizeChange(r, tx)
 	})
 	if err != nil {
 		return nil //nolint:nilerr // the change itself fails in the same way
@@ -39,20 +39,20 @@ func (s *Server) checkUnused(r *http.Request, rt routes.Route, req routes.Reques
 	return nodes.Wait()
 }
 
-// checkUnusedOn has a node plan a deletion, and returns an error if it finds a device open. A node that
-// does not answer does not prevent the deletion; it checks again before it destroys its own disk.
+// checkUnusedOn has a node plan a deletion and returns an error if the node finds an open device. A node that
+// does not respond does not prevent the deletion; it checks again before it destroys its own disk.
 func (s *Server) checkUnusedOn(ctx context.Context, node, resource string, set wire.Set) error {
 	peer, online := s.cfg.Satellites.Peer(node)
 	if !online {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, planTime)
+	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 	plan, _ := peer.Plan(ctx, wire.PlanRequest{Set: set})
 	for _, step := range plan.Steps {
 		if p := step.Problem; p != nil && p.RetCode.Number() == v1.FailInUse.Number() {
 			return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", resource, node).
-				Because("%s", p.Cause).Fix("Unmount it or stop what uses it, then repeat the command.").
+				Because("%s", p.Cause).Fix("Unmount it or stop the application that uses it, then repeat the command.").
 				Ref("RscDfn", resource).Ref("Node", node)
 		}
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// concerned is what a change has given satellites to do.
-type concerned struct {
+// pendingWork lists the objects on which satellites must act after a change.
+type pendingWork struct {
 	replicas []replicaRef
 	nodes    []string
 	pools    [][2]string
@@ -31,11 +31,11 @@ type concerned struct {
 
 type replicaRef struct {
 	definition, node string
-	// snapshots tells that the node's part of the snapshots is meant, and not its replica.
+	// snapshots means that the reference is to the node's snapshots of the resource, not to its replica.
 	snapshots bool
 }
 
-// instruction is the name of the instruction that the node has.
+// instruction returns the name of the node's instruction for the reference.
 func (r replicaRef) instruction() string {
 	if r.snapshots {
 		return wire.SnapshotsOf(r.definition)
@@ -43,22 +43,22 @@ func (r replicaRef) instruction() string {
 	return r.definition
 }
 
-// concern compares the instructions before and after a change.
-func concern(base, now *model.World, touched model.Touched, r *routes.Request) concerned {
-	out := concerned{nodes: r.AwaitNodes, pools: r.AwaitPools}
+// pendingWorkOf compares the instructions before and after a change and returns the affected objects.
+func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Request) pendingWork {
+	out := pendingWork{nodes: r.AwaitNodes, pools: r.AwaitPools}
 	for _, name := range touched.Definitions {
 		for res := range now.Resources.Under(name) {
-			old, was := base.Resources.Get(res.Definition, res.Node)
-			if was && res.Toggle == old.Toggle && res.Inactive == old.Inactive && desired.Resource(base, old).Fingerprint == desired.Resource(now, res).Fingerprint &&
-				!desired.HasWithheldVolume(now, res) && !membership.IsJoining(res) {
+			old, existed := base.Resources.Get(res.Definition, res.Node)
+			unchanged := existed && isSameInstruction(base, now, old, res)
+			if unchanged && !desired.HasWithheldVolume(now, res) && !membership.IsJoining(res) {
 				continue
 			}
 			out.replicas = append(out.replicas, replicaRef{definition: res.Definition, node: res.Node})
 		}
 		out.replicas = append(out.replicas, snapshotRefs(base, now, name)...)
 	}
-	for _, asked := range r.AwaitReplicas {
-		if ref := (replicaRef{definition: asked[0], node: asked[1]}); !slices.Contains(out.replicas, ref) {
+	for _, awaited := range r.AwaitReplicas {
+		if ref := (replicaRef{definition: awaited[0], node: awaited[1]}); !slices.Contains(out.replicas, ref) {
 			out.replicas = append(out.replicas, ref)
 		}
 	}
@@ -69,7 +69,7 @@ func concern(base, now *model.World, touched model.Touched, r *routes.Request) c
 	return out
 }
 
-// snapshotRefs are the nodes that a change tells something else about snapshots.
+// snapshotRefs returns the nodes whose snapshot instruction differs after a change.
 func snapshotRefs(base, now *model.World, definition string) []replicaRef {
 	var out []replicaRef
 	for s := range now.Snapshots.Under(definition) {
@@ -79,7 +79,7 @@ func snapshotRefs(base, now *model.World, definition string) []replicaRef {
 				continue
 			}
 			old, _ := desired.Snapshots(base, definition, n.Node)
-			if told, _ := desired.Snapshots(now, definition, n.Node); told.Fingerprint != old.Fingerprint {
+			if instruction, _ := desired.Snapshots(now, definition, n.Node); instruction.Fingerprint != old.Fingerprint {
 				out = append(out, ref)
 			}
 		}
@@ -87,14 +87,14 @@ func snapshotRefs(base, now *model.World, definition string) []replicaRef {
 	return out
 }
 
-// wait waits until the satellites have done their part, and says for each how far
-// it is. The work goes on in any case.
-func (s *Server) wait(ctx context.Context, c concerned) []v1.ApiCallRc {
+// wait waits until the satellites have applied a change and returns the outcome for each of them. If the wait
+// times out, the work continues in the background.
+func (s *Server) wait(ctx context.Context, c pendingWork) []v1.ApiCallRc {
 	if len(c.replicas)+len(c.nodes)+len(c.pools) == 0 {
 		return nil
 	}
-	out, nodes := s.invited(c.nodes)
-	s.greeted(ctx, nodes)
+	out, nodes := s.issueJoinTokens(c.nodes)
+	s.awaitHandshakes(ctx, nodes)
 	err := s.cfg.Engine.Await(ctx, func(w *model.World) bool { return c.done(w) })
 	w := s.cfg.Engine.World()
 	for _, n := range nodes {
@@ -109,18 +109,18 @@ func (s *Server) wait(ctx context.Context, c concerned) []v1.ApiCallRc {
 	return out
 }
 
-// greeting is how long a call waits for new satellites. A host that does not answer at
-// all is found out late, and the controller goes on connecting in any case.
-const greeting = 5 * time.Second
+// handshakeWait is how long a request waits for new satellites. An unresponsive host is detected only after a
+// long timeout, and the controller keeps trying to connect anyway.
+const handshakeWait = 5 * time.Second
 
-// greeted waits until satellites have answered, but not longer than greeting.
-func (s *Server) greeted(ctx context.Context, nodes []string) {
+// awaitHandshakes waits until the satellites have responded, for at most handshakeWait.
+func (s *Server) awaitHandshakes(ctx context.Context, nodes []string) {
 	if len(nodes) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, greeting)
+	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
 	defer cancel()
-	// What is missing when the time is up is told by nodeOutcome.
+	// nodeOutcome reports the satellites that have not responded in time.
 	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool {
 		for _, n := range nodes {
 			if st, ok := w.NodeStatus.Get(n); exists(w.Nodes.Get(n)) && (!ok || st.State == model.ConnConnected) {
@@ -131,7 +131,7 @@ func (s *Server) greeted(ctx context.Context, nodes []string) {
 	})
 }
 
-func (c concerned) done(w *model.World) bool {
+func (c pendingWork) done(w *model.World) bool {
 	for _, p := range c.pools {
 		if _, known := w.PoolStatus.Get(p[0], p[1]); !known && w.Online(p[0]) && exists(w.Pools.Get(p[0], p[1])) {
 			if pool, _ := w.Pools.Get(p[0], p[1]); !pool.Diskless() {
@@ -139,9 +139,9 @@ func (c concerned) done(w *model.World) bool {
 			}
 		}
 	}
-	// Every call that waits is asked after every change: what is cheap to see comes first.
+	// This function runs for every waiting request after every change, so the cheap checks come first.
 	for _, r := range c.replicas {
-		if unreported(w, r) {
+		if isWorking(w, r) {
 			return false
 		}
 	}
@@ -153,9 +153,9 @@ func (c concerned) done(w *model.World) bool {
 	return true
 }
 
-// unreported tells of a replica that it is being worked on, whatever its instruction is
-// by now: then so does progress.
-func unreported(w *model.World, r replicaRef) bool {
+// isWorking is a cheap test for whether a replica is still being worked on, without computing its current
+// instruction. If it returns true, progress returns ProgressWorking.
+func isWorking(w *model.World, r replicaRef) bool {
 	if r.snapshots {
 		return false
 	}
@@ -163,20 +163,20 @@ func unreported(w *model.World, r replicaRef) bool {
 		return false
 	}
 	st, ok := w.ResourceStatus.Get(r.definition, r.node)
-	return !ok || st.Progress == model.ProgressWorking && !putOff(w, r)
+	return !ok || st.Progress == model.ProgressWorking && !isDeletionBlocked(w, r)
 }
 
-// putOff tells of a replica to be deleted that its data is waited for, which only comes to
-// an end when another node does.
-func putOff(w *model.World, r replicaRef) bool {
+// isDeletionBlocked reports whether a replica cannot be deleted yet because its data is still needed. That
+// ends only when another node makes progress.
+func isDeletionBlocked(w *model.World, r replicaRef) bool {
 	res, ok := w.Resources.Get(r.definition, r.node)
 	return ok && replica.IsDeletionBlocked(w, res)
 }
 
 func exists[T any](_ *T, ok bool) bool { return ok }
 
-// progress is how far a replica is; working also means that its satellite has not
-// reported on the newest instruction yet. Offline satellites are not waited for.
+// progress returns the progress of a replica. ProgressWorking includes the case that the satellite has not
+// yet reported on the latest instruction. Offline satellites are not waited for.
 func progress(w *model.World, r replicaRef) model.Progress {
 	if r.snapshots {
 		return snapshotProgress(w, r)
@@ -192,27 +192,27 @@ func progress(w *model.World, r replicaRef) model.Progress {
 	if !ok || st.Fingerprint != desired.Resource(w, res).Fingerprint {
 		return model.ProgressWorking
 	}
-	if putOff(w, r) {
+	if isDeletionBlocked(w, r) {
 		return model.ProgressFailed
 	}
 	if res.Deleting != nil && st.Progress == model.ProgressReady {
-		return held(w, res)
+		return nvmeTargetProgress(w, res)
 	}
-	if st.Progress == model.ProgressReady && moreToCome(w, res) {
+	if st.Progress == model.ProgressReady && hasImminentPhase(w, res) {
 		return model.ProgressWorking
 	}
 	return st.Progress
 }
 
-// moreToCome tells whether a replica is in a change whose next phase comes soon.
-func moreToCome(w *model.World, res *model.Resource) bool {
+// hasImminentPhase reports whether a replica is part of a workflow whose next phase starts soon.
+func hasImminentPhase(w *model.World, res *model.Resource) bool {
 	d, ok := w.Definitions.Get(res.Definition)
 	return ok && slices.ContainsFunc(flows.Waits(w, d), func(f workflow.Wait) bool { return f.Soon && f.Concerns(res.Node) })
 }
 
-// snapshotProgress is how far a node is with its part of a definition's snapshots.
+// snapshotProgress returns a node's progress with its snapshots of a resource.
 func snapshotProgress(w *model.World, r replicaRef) model.Progress {
-	told, ok := desired.Snapshots(w, r.definition, r.node)
+	instruction, ok := desired.Snapshots(w, r.definition, r.node)
 	if !ok {
 		return model.ProgressDeleted
 	}
@@ -221,18 +221,18 @@ func snapshotProgress(w *model.World, r replicaRef) model.Progress {
 	}
 	st, ok := w.SnapshotStatus.Get(r.definition, r.node)
 	switch {
-	case !ok || st.Fingerprint != told.Fingerprint:
+	case !ok || st.Fingerprint != instruction.Fingerprint:
 		return model.ProgressWorking
 	case st.Progress == model.ProgressFailed && !snapshotting.HasPendingWork(w, r.definition, r.node):
-		// What has become of older snapshots is nothing that the call has failed in.
+		// Failures of older snapshots are not failures of this request.
 		return model.ProgressReady
 	}
 	return st.Progress
 }
 
-// held is how far an NVMe target is that stays until its initiators are gone: no
-// further than they are.
-func held(w *model.World, target *model.Resource) model.Progress {
+// nvmeTargetProgress returns the progress of an NVMe target that cannot be deleted until its initiators are.
+// The target is working as long as any initiator is.
+func nvmeTargetProgress(w *model.World, target *model.Resource) model.Progress {
 	for _, node := range desired.Initiators(w, target) {
 		if progress(w, replicaRef{definition: target.Definition, node: node}) == model.ProgressWorking {
 			return model.ProgressWorking
@@ -245,17 +245,17 @@ func refs(r replicaRef) map[string]string {
 	return map[string]string{"RscDfn": r.definition, "Node": r.node}
 }
 
-func replicaOutcome(w *model.World, r replicaRef, timeout bool) v1.ApiCallRc {
+func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 	if r.snapshots {
 		return snapshotOutcome(w, r)
 	}
-	inline := describe.ResourceName(r.definition, r.node)
+	name := describe.ResourceName(r.definition, r.node)
 	res, ok := w.Resources.Get(r.definition, r.node)
 	if !ok {
-		return v1.ApiCallRc{RetCode: v1.Deleted, Message: "Removed " + inline + ".", ObjRefs: refs(r)}
+		return v1.ApiCallRc{RetCode: v1.Deleted, Message: "Removed " + name + ".", ObjRefs: refs(r)}
 	}
 	if !w.Online(r.node) {
-		return unreachable(w, r, res)
+		return offlineOutcome(w, r, res)
 	}
 	st, _ := w.ResourceStatus.Get(r.definition, r.node)
 	switch p := progress(w, r); {
@@ -265,26 +265,27 @@ func replicaOutcome(w *model.World, r replicaRef, timeout bool) v1.ApiCallRc {
 		rc.ObjRefs = refs(r)
 		return rc
 	case p == model.ProgressReady:
-		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has done its part of resource '" + r.definition + "'.", ObjRefs: refs(r)}
+		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has applied the change to resource '" + r.definition + "'.", ObjRefs: refs(r)}
 	}
-	doing := "the last step is being reported"
+	cause := "waiting for the report of the last step"
 	if d, has := w.Definitions.Get(r.definition); ok && has {
 		if e := explanation.Replica(w, d, res); e.Missing != "" {
-			doing = e.Missing
+			cause = e.Missing
 		}
 	}
-	rc := v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change of " + inline + " is still being made.", Cause: doing,
-		Correction: "It goes on by itself; see 'resource list -r " + r.definition + "'.", ObjRefs: refs(r)}
-	if waits := ok && res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || putOff(w, r)); !timeout && !waits {
-		rc.Message = "The change of " + inline + " was interrupted."
+	rc := v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change to " + name + " is still in progress.", Cause: cause,
+		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.", ObjRefs: refs(r)}
+	waits := res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
+	if !timedOut && !waits {
+		rc.Message = "The change to " + name + " was interrupted."
 	}
 	return rc
 }
 
-// snapshotOutcome says how far a node has come with its part of a definition's snapshots.
+// snapshotOutcome returns the message that describes a node's progress with its snapshots of a resource.
 func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 	if !w.Online(r.node) {
-		return unreachable(w, r, nil)
+		return offlineOutcome(w, r, nil)
 	}
 	st, _ := w.SnapshotStatus.Get(r.definition, r.node)
 	switch p := progress(w, r); {
@@ -294,23 +295,23 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 		rc.ObjRefs = refs(r)
 		return rc
 	case p == model.ProgressReady, p == model.ProgressDeleted:
-		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has done its part of the snapshots of resource '" + r.definition + "'.", ObjRefs: refs(r)}
+		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has applied the change to the snapshots of resource '" + r.definition + "'.", ObjRefs: refs(r)}
 	}
-	return v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change of the snapshots of resource '" + r.definition + "' on node '" + r.node + "' is still being made.",
-		Correction: "It goes on by itself; see 'explain resource " + r.definition + "'.", ObjRefs: refs(r)}
+	return v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change to the snapshots of resource '" + r.definition + "' on node '" + r.node + "' is still in progress.",
+		Correction: "It continues in the background; see 'explain resource " + r.definition + "'.", ObjRefs: refs(r)}
 }
 
-// unreachable says what becomes of the change of a replica, or of what a gone one has left,
-// whose satellite does not answer.
-func unreachable(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc {
-	inline := describe.ResourceName(r.definition, r.node)
+// offlineOutcome returns the message for a change to a replica, or to the snapshots on a node, whose
+// satellite is offline.
+func offlineOutcome(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc {
+	name := describe.ResourceName(r.definition, r.node)
 	rc := v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + r.node + "'.",
 		Cause:      describe.OfflineReason(w, r.node),
-		Details:    "The change of " + inline + " is stored and is made when the satellite is connected again.",
-		Correction: "See 'node list'; for a node that will never come back use 'node lost " + r.node + "'.", ObjRefs: refs(r)}
+		Details:    "The change to " + name + " is saved and will be applied when the satellite reconnects.",
+		Correction: "See 'node list'; if the node is permanently lost, use 'node lost " + r.node + "'.", ObjRefs: refs(r)}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.IsDeletionDeferred(res) {
 		e := explanation.Replica(w, d, res)
-		rc.Details = "The deletion of " + inline + " is stored, and is put off: " + e.Reason + "."
+		rc.Details = "The deletion of " + name + " is saved but deferred: " + e.Reason + "."
 		rc.Correction = e.Correction
 	}
 	return rc
@@ -325,9 +326,9 @@ func nodeOutcome(w *model.World, n string) v1.ApiCallRc {
 		return rc
 	}
 	if st, ok := w.NodeStatus.Get(n); !ok || st.State == model.ConnConnected {
-		return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "The satellite of node '" + n + "' has not answered yet; the controller is still connecting.",
+		return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "The satellite of node '" + n + "' has not responded yet; the controller is still connecting.",
 			Cause:      describe.OfflineReason(w, n),
-			Correction: "See 'node list' in a moment. If it stays like this, check the node's address and port, and that no firewall is in between.",
+			Correction: "Check 'node list' in a moment. If the node remains offline, check its address and port, and that no firewall blocks the connection.",
 			ObjRefs:    map[string]string{"Node": n}}
 	}
 	return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + n + "'.",
@@ -345,7 +346,7 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 	if !w.Online(p[0]) {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + p[0] + "'; the storage pool was not checked.",
 			Cause:      describe.OfflineReason(w, p[0]),
-			Correction: describe.OfflineCorrection(w, p[0]) + " Then the pool is checked.", ObjRefs: obj}}
+			Correction: describe.OfflineCorrection(w, p[0]) + " The pool will then be checked.", ObjRefs: obj}}
 	}
 	st, ok := w.PoolStatus.Get(p[0], p[1])
 	switch {
@@ -353,11 +354,19 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The storage pool has not been checked yet.", ObjRefs: obj}}
 	case st.Problem != nil:
 		rc := *st.Problem
-		// The pool is kept, so that the user can mend the storage below it.
+		// Report a warning and keep the pool, so that the user can repair the underlying storage.
 		rc.RetCode = rc.RetCode&^v1.MaskBitsType | v1.MaskWarn
 		rc.ObjRefs = obj
 		return []v1.ApiCallRc{rc}
 	}
 	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: fmt.Sprintf("Node '%s' has checked storage pool '%s': %s of %s KiB are free.",
 		p[0], p[1], fmt.Sprint(st.FreeKiB), fmt.Sprint(st.TotalKiB)), ObjRefs: obj}}
+}
+
+// isSameInstruction reports whether a replica has the same desired state before and after a change.
+func isSameInstruction(base, now *model.World, old, res *model.Resource) bool {
+	if res.Toggle != old.Toggle || res.Inactive != old.Inactive {
+		return false
+	}
+	return desired.Resource(base, old).Fingerprint == desired.Resource(now, res).Fingerprint
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Infos is the Read of a properties/info call.
+// Infos returns the Read function of a properties/info endpoint.
 func Infos(class prop.Class) func(*model.World, *Request) (any, error) {
 	return func(*model.World, *Request) (any, error) { return prop.Infos(class), nil }
 }

@@ -5,14 +5,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// NoEffect is the warning for a field of a request that is accepted but not acted on.
-func NoEffect(field, why, fix string) v1.ApiCallRc {
+// NoEffect returns the warning for a request field that is accepted but ignored.
+func NoEffect(field, cause, fix string) v1.ApiCallRc {
 	return v1.ApiCallRc{RetCode: v1.WarnInvalidConfig, Message: "Field '" + field + "' has no effect.",
-		Cause: why, Correction: fix}
+		Cause: cause, Correction: fix}
 }
 
-// Unsupported returns a warning for each field of LINSTOR's API that is set in a request body and
-// that Holdfast does not implement. They are not refused because existing clients send them.
+// Unsupported returns a warning for each field of LINSTOR's API that is set in a request body but that
+// Holdfast does not implement. Such fields are not rejected because existing clients send them.
 func Unsupported(body any) []v1.ApiCallRc {
 	u := unsupported(prop.Warnings(initialProps(body)))
 	switch in := body.(type) {
@@ -41,11 +41,11 @@ func Unsupported(body any) []v1.ApiCallRc {
 		u.add(in.DRBDTiebreaker != nil, "drbd_tiebreaker", "tiebreakers are placed automatically",
 			"Set property DrbdOptions/auto-add-quorum-tiebreaker of the resource definition.")
 	case *v1.NodeRestore:
-		u.add(in.DeleteSnapshots, "delete_snapshots", "the snapshots stay on the node",
+		u.add(in.DeleteSnapshots, "delete_snapshots", "the snapshots remain on the node",
 			"Delete them with 'snapshot delete RESOURCE SNAPSHOT -n NODE'.")
 	case *v1.SnapshotRollback:
 		u.add(in.ZfsRollbackStrategy != "", "zfs_rollback_strategy", "the rollback method cannot be chosen",
-			"Leave out --zfs-rollback-strategy.")
+			"Omit --zfs-rollback-strategy.")
 	case *v1.BackupCreate:
 		u.snapshotName(in.DstSnapName)
 	case *v1.BackupRestore:
@@ -54,7 +54,7 @@ func Unsupported(body any) []v1.ApiCallRc {
 		u.snapshotName(in.DstSnapName)
 		u.moveGroup(in.ForceMvRscGrp)
 		u.add(in.DstNetIfName != "", "dst_net_if_name", "the network interface of a transfer cannot be chosen",
-			"Leave out --target-net-if.")
+			"Omit --target-net-if.")
 	case *v1.BackupSchedule:
 		u.moveGroup(in.ForceMvRscGrp)
 		u.add(in.ForceRestore, "force_restore", "a schedule only transfers snapshots",
@@ -63,7 +63,7 @@ func Unsupported(body any) []v1.ApiCallRc {
 	return u
 }
 
-// initialProps returns the properties that a request gives to the object that it creates.
+// initialProps returns the properties that a request sets on the object that it creates.
 func initialProps(body any) (prop.Class, map[string]string) {
 	switch in := body.(type) {
 	case *v1.Node:
@@ -98,33 +98,33 @@ func initialProps(body any) (prop.Class, map[string]string) {
 
 type unsupported []v1.ApiCallRc
 
-func (u *unsupported) add(set bool, field, why, fix string) {
+func (u *unsupported) add(set bool, field, cause, fix string) {
 	if set {
-		*u = append(*u, NoEffect(field, why, fix))
+		*u = append(*u, NoEffect(field, cause, fix))
 	}
 }
 
 func (u *unsupported) snapshots(names []string, all bool) {
-	const why, fix = "existing snapshots are not copied to new replicas", "Take a new snapshot, or use backups."
-	u.add(len(names) > 0, "snap_names", why, fix)
-	u.add(all, "copy_all_snaps", why, fix)
+	const cause, fix = "existing snapshots are not copied to new replicas", "Take a new snapshot, or use backups."
+	u.add(len(names) > 0, "snap_names", cause, fix)
+	u.add(all, "copy_all_snaps", cause, fix)
 }
 
 func (u *unsupported) filter(f *v1.AutoSelectFilter) {
 	if f == nil {
 		return
 	}
-	u.add(f.Overprovision != nil && *f.Overprovision != 0, "overprovision", "the placer does not read it",
+	u.add(f.Overprovision != nil && *f.Overprovision != 0, "overprovision", "the placer ignores it",
 		"Set property MaxOversubscriptionRatio of the storage pools.")
-	u.add(f.PortCount > 1, "port_count", "the placer gives each replica one port",
-		"Leave it out.")
+	u.add(f.PortCount > 1, "port_count", "the placer assigns one port to each replica",
+		"Omit the field.")
 }
 
 func (u *unsupported) snapshotName(name string) {
-	u.add(name != "", "dst_snap_name", "the snapshot keeps its name at the destination", "Name the source snapshot.")
+	u.add(name != "", "dst_snap_name", "the snapshot keeps its name at the destination", "Give the source snapshot the desired name.")
 }
 
 func (u *unsupported) moveGroup(set bool) {
-	u.add(set, "force_mv_rsc_grp", "an existing resource stays in its resource group",
+	u.add(set, "force_mv_rsc_grp", "an existing resource remains in its resource group",
 		"Move it with 'resource-definition modify RESOURCE --resource-group GROUP'.")
 }

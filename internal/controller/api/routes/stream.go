@@ -5,11 +5,11 @@ import (
 	"iter"
 )
 
-// Stream is a long list whose elements are rendered while it is sent, so that it is never in
-// memory as a whole. What it reads must not change: a World does not.
+// Stream is a long list whose elements are rendered while the response is sent, so that the entire list is
+// never in memory. Its data source must be immutable, as a World is.
 type Stream iter.Seq[any]
 
-// MarshalJSON gives the whole list, for those who need it at once.
+// MarshalJSON encodes the entire list, for callers that cannot stream it.
 func (s Stream) MarshalJSON() ([]byte, error) {
 	all := []any{}
 	for e := range s {

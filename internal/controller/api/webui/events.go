@@ -11,91 +11,96 @@ import (
 )
 
 const (
-	// pause is the least time between two changes that a page is told of.
-	pause = time.Second
-	// sign is how often a page hears that the connection still stands.
-	sign = 25 * time.Second
-	// mostStreams bounds the work of the engine's writer, which looks at each stream for each
-	// change. Further pages ask from time to time.
-	mostStreams = 1000
+	// minEventInterval is the minimum time between two change events on a stream.
+	minEventInterval = time.Second
+	// keepAliveInterval is how often an idle stream sends a keep-alive comment.
+	keepAliveInterval = 25 * time.Second
+	// maxStreams limits the work of the engine's writer, which checks every stream on every change.
+	// Additional pages poll instead.
+	maxStreams = 1000
 )
 
-// changes tells open pages that something has changed; they then fetch what they show.
-// The engine's writer calls it and never waits.
-type changes struct {
-	mu     sync.Mutex
-	number uint64
-	pages  map[*listener]bool
-	ended  chan struct{}
-	end    sync.Once
+// notifier notifies open pages of changes, after which they reload their content. The engine's writer calls
+// it, so it must never block.
+type notifier struct {
+	mu        sync.Mutex
+	sequence  uint64
+	listeners map[*listener]bool
+	ended     chan struct{}
+	end       sync.Once
 }
 
-// listener is an open page.
+// listener represents an open page.
 type listener struct {
-	// kind and key name what the page is about: definition, node, or all.
+	// kind and key identify the subject of the page. The kind is definition, node or all.
 	kind, key string
-	news      chan struct{}
+	wake      chan struct{}
 }
 
-func newChanges() *changes {
-	return &changes{pages: map[*listener]bool{}, ended: make(chan struct{})}
+func newNotifier() *notifier {
+	return &notifier{listeners: map[*listener]bool{}, ended: make(chan struct{})}
 }
 
-func (c *changes) last() uint64 {
+func (c *notifier) last() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.number
+	return c.sequence
 }
 
-// Notice takes note of a change of the state; see engine.Listener.
-func (s *Site) Notice(old, now *model.World, t model.Touched) {
-	if onlyDialled(old, now, t) {
+// OnChange notifies the affected pages of a state change; see engine.Listener.
+func (s *Site) OnChange(old, now *model.World, t model.Touched) {
+	if isOnlyReconnectAttempt(old, now, t) {
 		return
 	}
-	c := s.changes
+	c := s.notifier
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.number++
-	for l := range c.pages {
-		if !l.concerned(old, now, t) {
+	c.sequence++
+	for l := range c.listeners {
+		if !l.isAffected(old, now, t) {
 			continue
 		}
 		select {
-		case l.news <- struct{}{}:
+		case l.wake <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// onlyDialled tells that the controller has called absent nodes in vain once more. It does so every
-// few seconds, and no page shows it.
-func onlyDialled(old, now *model.World, t model.Touched) bool {
-	if t.All || old.Rev != now.Rev || len(t.Definitions)+len(t.Pools) > 0 || len(t.Nodes) == 0 {
+// isOnlyReconnectAttempt reports whether the only change is another failed attempt to connect to offline
+// nodes. That happens every few seconds, and no page shows it.
+func isOnlyReconnectAttempt(old, now *model.World, t model.Touched) bool {
+	onlyNodes := !t.All && len(t.Definitions)+len(t.Pools) == 0 && len(t.Nodes) > 0
+	if !onlyNodes || old.Rev != now.Rev {
 		return false
 	}
 	for node := range t.Nodes {
-		was, known := old.NodeStatus.Get(node)
-		is, still := now.NodeStatus.Get(node)
-		if !known || !still || was.Attempts >= is.Attempts || was.State != is.State || was.Reason != is.Reason {
+		before, existed := old.NodeStatus.Get(node)
+		after, exists := now.NodeStatus.Get(node)
+		if !existed || !exists || before.Attempts >= after.Attempts {
+			return false
+		}
+		if before.State != after.State || before.Reason != after.Reason {
 			return false
 		}
 	}
 	return true
 }
 
-func (l *listener) concerned(old, now *model.World, t model.Touched) bool {
+func (l *listener) isAffected(old, now *model.World, t model.Touched) bool {
 	switch {
 	case t.All:
 	case l.kind == "definition":
-		return concernsVolume(old, now, t, l.key)
+		return affectsVolume(old, now, t, l.key)
 	case l.kind == "node":
-		return concernsNode(now, t, l.key)
+		return affectsNode(now, t, l.key)
 	}
 	return true
 }
 
-// concernsVolume counts the nodes of a volume too: a node that dies reports nothing about it.
-func concernsVolume(old, now *model.World, t model.Touched, key string) bool {
+// affectsVolume also considers the nodes of a volume, because a node that fails sends no report about its
+// volumes.
+func affectsVolume(old, now *model.World, t model.Touched, key string) bool {
 	if _, ok := t.Definitions[key]; ok {
 		return true
 	}
@@ -107,8 +112,9 @@ func concernsVolume(old, now *model.World, t model.Touched, key string) bool {
 	return false
 }
 
-// concernsNode counts the volumes of a node too: its page says what its failure would do to them.
-func concernsNode(now *model.World, t model.Touched, key string) bool {
+// affectsNode also considers the volumes of a node, because the node's page shows how its failure would
+// affect them.
+func affectsNode(now *model.World, t model.Touched, key string) bool {
 	if _, ok := t.Nodes[key]; ok {
 		return true
 	}
@@ -125,34 +131,34 @@ func concernsNode(now *model.World, t model.Touched, key string) bool {
 	return false
 }
 
-// EndStreams ends all streams, those of the API included, so that the server can stop.
+// EndStreams closes all event streams, including those of the API, so that the server can shut down.
 func (s *Site) EndStreams() {
-	s.changes.end.Do(func() { close(s.changes.ended) })
+	s.notifier.end.Do(func() { close(s.notifier.ended) })
 	if e, ok := s.cfg.API.(interface{ EndStreams() }); ok {
 		e.EndStreams()
 	}
 }
 
-// events streams to one page that what it is about has changed.
+// events streams change events for the subject of one page.
 func (s *Site) events(w http.ResponseWriter, r *http.Request) {
 	kind, name, _ := strings.Cut(r.URL.Query().Get("about"), "/")
-	l := &listener{kind: kind, key: model.Key(name), news: make(chan struct{}, 1)}
-	c := s.changes
+	l := &listener{kind: kind, key: model.Key(name), wake: make(chan struct{}, 1)}
+	c := s.notifier
 	c.mu.Lock()
-	if len(c.pages) >= mostStreams {
+	if len(c.listeners) >= maxStreams {
 		c.mu.Unlock()
 		http.Error(w, "Too many pages are open.", http.StatusServiceUnavailable)
 		return
 	}
-	c.pages[l] = true
-	if seen, err := strconv.ParseUint(r.URL.Query().Get("seen"), 10, 64); err != nil || seen != c.number {
-		// Something changed between the page and its stream, or while it was cut off.
-		l.news <- struct{}{}
+	c.listeners[l] = true
+	if seen, err := strconv.ParseUint(r.URL.Query().Get("seen"), 10, 64); err != nil || seen != c.sequence {
+		// The state changed after the page was rendered, or while the stream was disconnected.
+		l.wake <- struct{}{}
 	}
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
-		delete(c.pages, l)
+		delete(c.listeners, l)
 		c.mu.Unlock()
 	}()
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -162,39 +168,39 @@ func (s *Site) events(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Site) stream(w http.ResponseWriter, r *http.Request, l *listener) {
-	alive := time.NewTicker(sign)
-	defer alive.Stop()
+	keepAlive := time.NewTicker(keepAliveInterval)
+	defer keepAlive.Stop()
 	text := ": connected\n\n"
 	for {
 		if send(w, []byte(text)) != nil {
 			return
 		}
-		// What changes within the pause is told once after it.
-		if strings.HasPrefix(text, "event") && !s.rest(r) {
+		// Changes during the interval are combined into one event after it.
+		if strings.HasPrefix(text, "event") && !s.throttle(r) {
 			return
 		}
 		select {
-		case <-l.news:
+		case <-l.wake:
 			text = "event: change\ndata: {}\n\n"
-		case <-alive.C:
-			text = ": here\n\n"
+		case <-keepAlive.C:
+			text = ": keep-alive\n\n"
 		case <-r.Context().Done():
 			return
-		case <-s.changes.ended:
+		case <-s.notifier.ended:
 			return
 		}
 	}
 }
 
-// rest waits for the pause; false when the stream ends meanwhile.
-func (s *Site) rest(r *http.Request) bool {
-	t := time.NewTimer(pause)
+// throttle waits for minEventInterval. It returns false if the stream ends in the meantime.
+func (s *Site) throttle(r *http.Request) bool {
+	t := time.NewTimer(minEventInterval)
 	defer t.Stop()
 	select {
 	case <-t.C:
 		return true
 	case <-r.Context().Done():
-	case <-s.changes.ended:
+	case <-s.notifier.ended:
 	}
 	return false
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestConcerned: a page hears of what it shows, and of nothing else.
-func TestConcerned(t *testing.T) {
+// TestListenerIsAffected checks that a page is notified only of changes to the objects that it shows.
+func TestListenerIsAffected(t *testing.T) {
 	tx := model.NewWorld().Begin(model.Env{})
 	tx.PutDefinition(&model.Definition{Name: "web"})
 	for _, n := range []string{"n1", "n2"} {
@@ -18,7 +18,7 @@ func TestConcerned(t *testing.T) {
 	}
 	tx.PutResource(&model.Resource{Definition: "web", Node: "n1"})
 	old := tx.Commit(1)
-	dies := func(n string) func(*model.Tx) {
+	fails := func(n string) func(*model.Tx) {
 		return func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: n, State: model.ConnOffline}) }
 	}
 	reports := func(tx *model.Tx) { tx.SetResourceStatus(&model.ResourceStatus{Definition: "web", Node: "n1"}) }
@@ -27,44 +27,44 @@ func TestConcerned(t *testing.T) {
 		change func(*model.Tx)
 		want   bool
 	}{
-		"the volume's node dies":  {listener{kind: "definition", key: "WEB"}, dies("n1"), true},
-		"another node dies":       {listener{kind: "definition", key: "WEB"}, dies("n2"), false},
-		"the node's volume":       {listener{kind: "node", key: "N1"}, reports, true},
-		"a volume of other nodes": {listener{kind: "node", key: "N2"}, reports, false},
+		"node of the volume fails":       {listener{kind: "definition", key: "WEB"}, fails("n1"), true},
+		"another node fails":             {listener{kind: "definition", key: "WEB"}, fails("n2"), false},
+		"volume on the node reports":     {listener{kind: "node", key: "N1"}, reports, true},
+		"volume on another node reports": {listener{kind: "node", key: "N2"}, reports, false},
 	} {
 		tx := old.Begin(model.Env{})
 		c.change(tx)
-		if got := c.page.concerned(old, tx.World, tx.Touched()); got != c.want {
-			t.Errorf("%s: concerned is %v", name, got)
+		if got := c.page.isAffected(old, tx.World, tx.Touched()); got != c.want {
+			t.Errorf("%s: isAffected = %v", name, got)
 		}
 	}
 }
 
-// TestDiallingIsNoNews: a node that stays away costs open pages nothing.
-func TestDiallingIsNoNews(t *testing.T) {
-	s, w := &Site{changes: newChanges()}, model.NewWorld()
+// TestReconnectAttemptsSendNoEvents checks that a node that remains offline causes no repeated events.
+func TestReconnectAttemptsSendNoEvents(t *testing.T) {
+	s, w := &Site{notifier: newNotifier()}, model.NewWorld()
 	for attempt, c := range []struct {
-		why  string
-		news uint64
+		reason string
+		events uint64
 	}{{"refused", 1}, {"refused", 1}, {"no route", 2}} {
 		tx := w.Begin(model.Env{})
-		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOffline, Reason: c.why, Attempts: attempt})
+		tx.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOffline, Reason: c.reason, Attempts: attempt})
 		old, touched := w, tx.Touched()
 		w = tx.Commit(old.Rev)
-		if s.Notice(old, w, touched); s.changes.last() != c.news {
-			t.Errorf("after attempt %d pages were told %d times, want %d", attempt, s.changes.last(), c.news)
+		if s.OnChange(old, w, touched); s.notifier.last() != c.events {
+			t.Errorf("after attempt %d, pages were notified %d times, want %d", attempt, s.notifier.last(), c.events)
 		}
 	}
 }
 
 func TestTooManyStreams(t *testing.T) {
-	s := &Site{changes: newChanges()}
-	for range mostStreams {
-		s.changes.pages[&listener{}] = true
+	s := &Site{notifier: newNotifier()}
+	for range maxStreams {
+		s.notifier.listeners[&listener{}] = true
 	}
-	s.EndStreams() // A stream that is taken then ends at once.
+	s.EndStreams() // An accepted stream would then end immediately.
 	w := httptest.NewRecorder()
 	if s.events(w, httptest.NewRequest("GET", "/web/events", nil)); w.Code != http.StatusServiceUnavailable {
-		t.Errorf("one more stream is answered with %d", w.Code)
+		t.Errorf("stream beyond the limit: status = %d", w.Code)
 	}
 }

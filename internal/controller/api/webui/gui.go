@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// guiPath is where users of LINSTOR look for its GUI.
+// guiPath is the path at which LINSTOR serves its GUI.
 const guiPath = "/ui/"
 
-// hasGUI tells whether LINBIT's GUI is installed. It may come and go while the controller runs.
+// hasGUI reports whether LINBIT's GUI is installed. It may be installed or removed while the controller runs.
 func (s *Site) hasGUI() bool {
 	if s.cfg.GUI == nil {
 		return false
@@ -18,8 +18,8 @@ func (s *Site) hasGUI() bool {
 	return err == nil
 }
 
-// gui serves LINBIT's GUI: files that everybody may read. What they ask of the API is refused or
-// allowed like the calls of any other client.
+// gui serves the static files of LINBIT's GUI without authentication. Its API requests are authorized like
+// those of any other client.
 func (s *Site) gui(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -27,12 +27,11 @@ func (s *Site) gui(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "same-origin")
 	switch {
 	case !s.hasGUI():
-		http.Error(w, "LINBIT's GUI is not installed here: there is no index.html in the folder that [webUi] directory names. "+
-			"Holdfast's own pages are at / of this address.", http.StatusNotFound)
+		http.Error(w, "LINBIT's GUI is not installed: there is no index.html in the directory set in [webUi] directory. Holdfast's own web UI is at / on this address.", http.StatusNotFound)
 	case r.URL.Path == "/ui":
 		http.Redirect(w, r, guiPath, http.StatusMovedPermanently)
 	case r.URL.Path != guiPath && strings.HasSuffix(r.URL.Path, "/"):
-		http.NotFound(w, r) // Folders are not listed.
+		http.NotFound(w, r) // Directories are not listed.
 	default:
 		http.StripPrefix("/ui", http.FileServerFS(s.cfg.GUI)).ServeHTTP(w, r)
 	}

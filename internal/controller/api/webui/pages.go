@@ -11,90 +11,100 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
 )
 
-// forms registers what can be done.
-func (s *Site) forms() {
+// registerForms registers the handlers for actions, settings and login.
+func (s *Site) registerForms() {
 	s.mux.HandleFunc("GET /do/{action}", s.action)
 	s.mux.HandleFunc("POST /do/{action}", s.action)
 	s.mux.HandleFunc("POST /web/scheme", s.setScheme)
-	s.mux.HandleFunc("GET /web/login", s.askLogin)
+	s.mux.HandleFunc("GET /web/login", s.showLogin)
 	s.mux.HandleFunc("POST /web/login", s.login)
 	s.mux.HandleFunc("POST /web/logout", s.logout)
 }
 
-// pages registers what can be looked at.
-func (s *Site) pages() {
-	s.look("/{$}", "overview", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
+// registerPages registers the read-only pages.
+func (s *Site) registerPages() {
+	s.handlePage("/{$}", "overview", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Overview", Section: "/", Live: "all", Body: page.ShowOverview(f, s.cfg.State.Journal())}, true
 	})
-	s.look("/volumes", "volumes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Volumes", Section: "/volumes", Live: "all", Body: page.ShowVolumes(f, page.ReadFilter(r.URL.Query()))}, true
+	s.handlePage("/volumes", "volumes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		return page.Frame{Title: "Volumes", Section: "/volumes", Live: "all", Body: page.ShowVolumes(f, page.ParseFilter(r.URL.Query()))}, true
 	})
-	s.look("/volumes/{name}", "volume", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+	s.handlePage("/volumes/{name}", "volume", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		v, ok := page.ShowVolume(f, r.PathValue("name"), s.cfg.State.Journal())
-		if v.Ails {
+		if v.NeedsDiagnosis {
 			v.Diagnosis = s.diagnosis(r, v.Name)
 		}
 		return page.Frame{Title: v.Name, Section: "/volumes", Live: "definition/" + v.Name, Body: v}, ok
 	})
-	s.look("/nodes", "nodes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Nodes", Section: "/nodes", Live: "all", Body: page.ShowNodes(f, page.ReadFilter(r.URL.Query()))}, true
+	s.handlePage("/nodes", "nodes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		return page.Frame{Title: "Nodes", Section: "/nodes", Live: "all", Body: page.ShowNodes(f, page.ParseFilter(r.URL.Query()))}, true
 	})
-	s.look("/storage", "storage", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Storage", Section: "/storage", Live: "all", Body: page.ShowStorage(f, page.ReadFilter(r.URL.Query()))}, true
+	s.handlePage("/storage", "storage", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		return page.Frame{Title: "Storage", Section: "/storage", Live: "all", Body: page.ShowStorage(f, page.ParseFilter(r.URL.Query()))}, true
 	})
-	s.look("/storage/disks", "disks", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
-		found, refused := ask[[]v1.PhysicalStorage](s, r, "/v1/physical-storage")
+	s.handlePage("/storage/disks", "disks", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
+		found, errs := getJSON[[]v1.PhysicalStorage](s, r, "/v1/physical-storage")
 		body := page.ShowDisks(found, r.URL.Query().Get("node"))
-		body.Refused = refused
+		body.Errors = errs
 		return page.Frame{Title: "Unused disks", Section: "/storage", Body: body}, true
 	})
-	s.look("/groups", "groups", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
+	s.handlePage("/groups", "groups", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Groups", Section: "/groups", Live: "all", Body: page.ShowGroups(f)}, true
 	})
-	s.look("/protection", "protection", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		planned, _ := ask[v1.ScheduledRscsList](s, r, "/v1/view/schedules-by-resource?active-only=true")
-		return page.Frame{Title: "Protection", Section: "/protection", Live: "all", Body: page.ShowProtection(f, page.ReadFilter(r.URL.Query()), planned.Data)}, true
-	})
-	s.look("/protection/exports", "exports", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Exports", Section: "/protection", Live: "all", Body: page.ShowExports(f)}, true
-	})
-	s.look("/activity", "activity", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		reports, _ := ask[[]v1.ErrorReport](s, r, "/v1/error-reports")
-		return page.Frame{Title: "Activity", Section: "/activity", Live: "all", Body: page.ShowActivity(f, s.cfg.State.Journal(), reports, page.ReadWanted(r.URL.Query()))}, true
-	})
-	s.look("/activity/reports/{name}", "report", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
-		found, _ := ask[[]v1.ErrorReport](s, r, "/v1/error-reports/"+url.PathEscape(r.PathValue("name")))
-		if len(found) == 0 {
-			return page.Frame{Section: "/activity"}, false
-		}
-		return page.Frame{Title: "Error report", Section: "/activity", Body: page.ShowReport(found[0])}, true
-	})
-	s.mux.HandleFunc("GET /activity/sos", s.pass("/v1/sos-report/download"))
-	s.mux.HandleFunc("GET /settings/metrics", s.pass("/metrics"))
-	s.look("/search", "search", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Search", Body: page.FindAll(f, r.URL.Query().Get("q"))}, true
-	})
-	s.look("/settings", "settings", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		body := page.ShowSettings(f, s.cfg.Version, scheme(r))
-		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(tokenCookie)) > 0
-		tokens, refused := ask[v1.AuthTokenListResponse](s, r, "/v1/controller/auth/token")
-		config, _ := ask[v1.ControllerConfig](s, r, "/v1/controller/config")
-		body.Access(tokens.List, len(refused) == 0, config)
-		return page.Frame{Title: "Settings", Section: "/settings", Body: body}, true
-	})
-	s.look("/nodes/{name}", "node", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+	s.registerProtectionPages()
+	s.registerAdminPages()
+	s.handlePage("/nodes/{name}", "node", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		n, ok := page.ShowNode(f, r.PathValue("name"), s.cfg.State.Journal())
 		return page.Frame{Title: n.Name, Section: "/nodes", Live: "node/" + n.Name, Body: n}, ok
 	})
 }
 
-// patience is how long a page waits for what only the satellites know.
-const patience = 5 * time.Second
+// registerProtectionPages registers the pages for backups and exports.
+func (s *Site) registerProtectionPages() {
+	s.handlePage("/protection", "protection", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		planned, _ := getJSON[v1.ScheduledRscsList](s, r, "/v1/view/schedules-by-resource?active-only=true")
+		return page.Frame{Title: "Protection", Section: "/protection", Live: "all", Body: page.ShowProtection(f, page.ParseFilter(r.URL.Query()), planned.Data)}, true
+	})
+	s.handlePage("/protection/exports", "exports", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
+		return page.Frame{Title: "Exports", Section: "/protection", Live: "all", Body: page.ShowExports(f)}, true
+	})
+}
 
-// ask reads something through the API; false where it did not answer that.
-func ask[T any](s *Site, r *http.Request, path string) (T, []v1.ApiCallRc) {
+// registerAdminPages registers the activity, search and settings pages.
+func (s *Site) registerAdminPages() {
+	s.handlePage("/activity", "activity", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		reports, _ := getJSON[[]v1.ErrorReport](s, r, "/v1/error-reports")
+		return page.Frame{Title: "Activity", Section: "/activity", Live: "all", Body: page.ShowActivity(f, s.cfg.State.Journal(), reports, page.ParseActivityFilter(r.URL.Query()))}, true
+	})
+	s.handlePage("/activity/reports/{name}", "report", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
+		found, _ := getJSON[[]v1.ErrorReport](s, r, "/v1/error-reports/"+url.PathEscape(r.PathValue("name")))
+		if len(found) == 0 {
+			return page.Frame{Section: "/activity"}, false
+		}
+		return page.Frame{Title: "Error report", Section: "/activity", Body: page.ShowReport(found[0])}, true
+	})
+	s.mux.HandleFunc("GET /activity/sos", s.proxy("/v1/sos-report/download"))
+	s.mux.HandleFunc("GET /settings/metrics", s.proxy("/metrics"))
+	s.handlePage("/search", "search", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		return page.Frame{Title: "Search", Body: page.ShowSearch(f, r.URL.Query().Get("q"))}, true
+	})
+	s.handlePage("/settings", "settings", func(f page.Facts, r *http.Request) (page.Frame, bool) {
+		body := page.ShowSettings(f, s.cfg.Version, scheme(r))
+		body.GUI, body.LoggedIn = s.hasGUI(), len(r.CookiesNamed(tokenCookie)) > 0
+		tokens, errs := getJSON[v1.AuthTokenListResponse](s, r, "/v1/controller/auth/token")
+		config, _ := getJSON[v1.ControllerConfig](s, r, "/v1/controller/config")
+		body.AddAPIData(tokens.List, len(errs) == 0, config)
+		return page.Frame{Title: "Settings", Section: "/settings", Body: body}, true
+	})
+}
+
+// apiTimeout is how long a page waits for data that only the satellites can provide.
+const apiTimeout = 5 * time.Second
+
+// getJSON reads and decodes an API response. On failure, it returns the error messages.
+func getJSON[T any](s *Site, r *http.Request, path string) (T, []v1.ApiCallRc) {
 	var out T
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.Context(), apiTimeout)
 	defer cancel()
 	status, data := s.call(r.WithContext(ctx), page.Call{Method: http.MethodGet, Path: path}, nil)
 	if status == http.StatusOK && json.Unmarshal(data, &out) == nil {
@@ -103,33 +113,32 @@ func ask[T any](s *Site, r *http.Request, path string) (T, []v1.ApiCallRc) {
 	return out, messages(status, data)
 }
 
-// diagnosis asks the nodes of a volume what is wrong with it; nil where they do not tell.
+// diagnosis returns the doctor's diagnosis of a volume, or nil if the request fails.
 func (s *Site) diagnosis(r *http.Request, volume string) *v1.Diagnosis {
-	d, refused := ask[v1.Diagnosis](s, r, "/v1/resource-definitions/"+url.PathEscape(volume)+"/doctor")
-	if len(refused) > 0 {
+	d, errs := getJSON[v1.Diagnosis](s, r, "/v1/resource-definitions/"+url.PathEscape(volume)+"/doctor")
+	if len(errs) > 0 {
 		return nil
 	}
 	return &d
 }
 
-// look serves a page that is made from the state alone; make answers false for an object
-// that does not exist.
-func (s *Site) look(path, name string, make func(page.Facts, *http.Request) (page.Frame, bool)) {
+// handlePage registers a page. The build function returns false if the requested object does not exist.
+func (s *Site) handlePage(path, name string, build func(page.Facts, *http.Request) (page.Frame, bool)) {
 	s.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
-		// A change that comes while the page is made must not be missed.
-		seen := s.changes.last()
+		// Read the sequence number first, so that a change during rendering is not missed.
+		seen := s.notifier.last()
 		facts := s.facts()
-		f, ok := make(facts, r)
-		f.Seen, f.Alarm = seen, len(facts.Status.Alerts)
+		f, ok := build(facts, r)
+		f.Seen, f.AlertCount = seen, len(facts.Status.Alerts)
 		if !ok {
-			s.missing(w, r, f.Section, r.PathValue("name"))
+			s.notFound(w, r, f.Section, r.PathValue("name"))
 			return
 		}
-		s.show(w, r, http.StatusOK, name, f)
+		s.render(w, r, http.StatusOK, name, f)
 	})
 }
 
-// missing says that there is no such thing, and where to look.
-func (s *Site) missing(w http.ResponseWriter, r *http.Request, section, what string) {
-	s.show(w, r, http.StatusNotFound, "missing", page.Frame{Title: "Not found", Section: section, Body: what})
+// notFound shows a page for an object that does not exist, with a link to its section.
+func (s *Site) notFound(w http.ResponseWriter, r *http.Request, section, name string) {
+	s.render(w, r, http.StatusNotFound, "missing", page.Frame{Title: "Not found", Section: section, Body: name})
 }

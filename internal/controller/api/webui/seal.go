@@ -10,34 +10,35 @@ import (
 	"time"
 )
 
-// sealed marks a cookie with a name and password that only this process can read.
-const sealed = "sealed."
+// sealedPrefix marks a cookie that contains a user name and password, encrypted with a key that only this
+// process has.
+const sealedPrefix = "sealed."
 
-// session is how long somebody who has logged in with a password stays so.
-const session = 12 * time.Hour
+// sessionLifetime is how long a password login remains valid.
+const sessionLifetime = 12 * time.Hour
 
-// vault keeps passwords in the browser without telling it: nothing is kept here, and what the
-// browser has is of no use to anybody else, nor after a restart.
+// vault encrypts passwords for storage in a browser cookie, so that the controller stores no sessions. The
+// cookie cannot be decrypted by any other process, or after a restart.
 type vault struct{ cipher cipher.AEAD }
 
 func newVault() vault {
 	key := make([]byte, 32)
-	// crypto/rand never fails on Linux, and keys of this length are always taken.
+	// crypto/rand never fails on Linux, and AES always accepts keys of this length.
 	_, _ = rand.Read(key)
 	block, _ := aes.NewCipher(key)
 	c, _ := cipher.NewGCMWithRandomNonce(block)
 	return vault{c}
 }
 
-// seal wraps the credentials of a header.
+// seal encrypts the value of an Authorization header together with an expiry time.
 func (v vault) seal(authorization string, now time.Time) string {
-	text := binary.BigEndian.AppendUint64(nil, uint64(now.Add(session).Unix()))
-	return sealed + base64.RawURLEncoding.EncodeToString(v.cipher.Seal(nil, nil, append(text, authorization...), nil))
+	text := binary.BigEndian.AppendUint64(nil, uint64(now.Add(sessionLifetime).Unix()))
+	return sealedPrefix + base64.RawURLEncoding.EncodeToString(v.cipher.Seal(nil, nil, append(text, authorization...), nil))
 }
 
-// open gives the credentials back; false where they are not ours or too old.
+// open decrypts a cookie. It returns false if the cookie was not sealed by this vault or has expired.
 func (v vault) open(cookie string, now time.Time) (authorization string, ok bool) {
-	data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(cookie, sealed))
+	data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(cookie, sealedPrefix))
 	if err != nil {
 		return "", false
 	}

@@ -2,7 +2,7 @@ package webui
 
 import "net/http"
 
-// schemeCookie remembers which colours a browser shows.
+// schemeCookie stores the color scheme that the user has selected.
 const schemeCookie = "holdfast-scheme"
 
 func scheme(r *http.Request) string {
@@ -13,7 +13,7 @@ func scheme(r *http.Request) string {
 	return c.Value
 }
 
-// setScheme takes the choice of colours.
+// setScheme stores the selected color scheme.
 func (s *Site) setScheme(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: schemeCookie, Value: r.FormValue("scheme"), Path: "/", MaxAge: 1 << 28, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	http.Redirect(w, r, "/settings", http.StatusSeeOther)

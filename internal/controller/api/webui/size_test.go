@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// large is a cluster of 100 nodes with 10,000 volumes of three copies each.
-func large() *model.World {
-	made, three := time.Unix(0, 0), v1.FlexInt(3)
-	tx := model.NewWorld().Begin(model.Env{Now: made})
-	tx.PutGroup(&model.Group{Name: "safe", Filter: v1.AutoSelectFilter{PlaceCount: &three, StoragePoolList: []string{"pool"}}})
+// largeCluster returns a cluster of 100 nodes and 10,000 volumes with three replicas each.
+func largeCluster() *model.World {
+	created, placeCount := time.Unix(0, 0), v1.FlexInt(3)
+	tx := model.NewWorld().Begin(model.Env{Now: created})
+	tx.PutGroup(&model.Group{Name: "safe", Filter: v1.AutoSelectFilter{PlaceCount: &placeCount, StoragePoolList: []string{"pool"}}})
 	for n := range 100 {
 		name := fmt.Sprintf("node-%d", n)
 		tx.PutNode(&model.Node{Name: name, Type: model.NodeSatellite})
@@ -30,14 +30,14 @@ func large() *model.World {
 		tx.PutDefinition(&model.Definition{Name: name, Group: "safe", Stack: stack, Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20}}})
 		for k := range 3 {
 			node := fmt.Sprintf("node-%d", (i+k*33)%100)
-			tx.PutResource(&model.Resource{Definition: name, Node: node, Created: &made, Stack: stack, DRBD: &model.ReplicaDRBD{}, Volumes: []model.Volume{{Pool: "pool"}}})
+			tx.PutResource(&model.Resource{Definition: name, Node: node, Created: &created, Stack: stack, DRBD: &model.ReplicaDRBD{}, Volumes: []model.Volume{{Pool: "pool"}}})
 			tx.SetResourceStatus(&model.ResourceStatus{Definition: name, Node: node, Progress: model.ProgressReady, DRBD: &link.DRBDReport{}, Volumes: []model.VolumeStatus{{DiskState: "UpToDate"}}})
 		}
 	}
 	return tx.Commit(1)
 }
 
-func zipped(h http.Handler, path string) *httptest.ResponseRecorder {
+func getGzipped(h http.Handler, path string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest("GET", path, nil)
 	r.Header.Set("Accept-Encoding", "gzip")
 	w := httptest.NewRecorder()
@@ -45,37 +45,38 @@ func zipped(h http.Handler, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-// TestSize: the first view of a large cluster, with all that it loads, is less than 60 kB.
-func TestSize(t *testing.T) {
-	h := site(t, large(), "")
+// TestFirstLoadSize checks that the first page load of a large cluster, including static files, is smaller
+// than 60 kB.
+func TestFirstLoadSize(t *testing.T) {
+	h := newSite(t, largeCluster(), "")
 	for _, path := range []string{"/", "/volumes"} {
 		sum := 0
 		for _, file := range []string{path, "/web/style.css", "/web/live.js", "/web/keys.js", "/web/icon.svg"} {
-			got := zipped(h, file)
+			got := getGzipped(h, file)
 			if got.Code != http.StatusOK {
-				t.Fatalf("GET %s answered %d", file, got.Code)
+				t.Fatalf("GET %s: status = %d", file, got.Code)
 			}
 			sum += got.Body.Len()
 		}
 		t.Logf("%s: %d bytes", path, sum)
 		if sum > 60_000 {
-			t.Errorf("the first view of %s is %d bytes", path, sum)
+			t.Errorf("the first load of %s is %d bytes", path, sum)
 		}
 	}
 }
 
-// BenchmarkPages makes the pages of 30,000 replicas, each after a change.
+// BenchmarkPages renders each page of a cluster with 30,000 replicas, without a cached evaluation.
 func BenchmarkPages(b *testing.B) {
-	w := large()
-	for name, path := range map[string]string{"overview": "/", "volumes": "/volumes", "astray": "/volumes?state=astray", "nodes": "/nodes", "node": "/nodes/node-1",
+	w := largeCluster()
+	for name, path := range map[string]string{"overview": "/", "volumes": "/volumes", "misplaced": "/volumes?state=misplaced", "nodes": "/nodes", "node": "/nodes/node-1",
 		"storage": "/storage", "groups": "/groups", "protection": "/protection", "activity": "/activity", "search": "/search?q=pvc-0"} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
-				h := site(b, w, "")
+				h := newSite(b, w, "")
 				b.StartTimer()
-				if got := zipped(h, path); got.Code != http.StatusOK {
-					b.Fatalf("answered %d: %s", got.Code, got.Body)
+				if got := getGzipped(h, path); got.Code != http.StatusOK {
+					b.Fatalf("status = %d: %s", got.Code, got.Body)
 				}
 			}
 		})

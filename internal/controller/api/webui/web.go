@@ -1,9 +1,8 @@
-// Package webui serves the pages that people look at: whether their data is safe, what is
-// going on, and what a change would do before it is made. Pages are made from the state
-// in memory; whatever changes something goes through the API's own calls, so that rights,
-// plans and messages are the same everywhere.
+// Package webui serves the web UI, which shows the health of the cluster, running operations, and the plan of
+// a change before it is applied. Pages are rendered from the in-memory state. All changes go through the API,
+// so permissions, plans and messages are the same as for any other client.
 //
-// Invariant: nothing here changes the state itself, and no page has a secret.
+// Invariants: this package never changes the state directly, and no page contains a secret.
 package webui
 
 import (
@@ -28,54 +27,55 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// State is what pages are made from.
+// State provides the data from which pages are rendered.
 type State interface {
 	World() *model.World
 	Journal() []v1.JournalEntry
 }
 
-// Config is what the pages need.
+// Config contains the dependencies of the web UI.
 type Config struct {
 	State State
-	// API answers every path that is not a page, and makes all changes.
+	// API serves every path that is not part of the web UI, and performs all changes.
 	API     http.Handler
 	Version v1.ControllerVersion
-	// Progress tells how far backups and restores are, by the ids of their transfers; nil tells nothing.
+	// Progress, if set, returns the progress of backups and restores by transfer ID.
 	Progress func() map[string]v1.BackupProgress
-	// Passwords tells that people can log in with those of a directory.
+	// Passwords means that users can log in with their directory password.
 	Passwords bool
-	// Reader tells whether who asks may look and change nothing; nil means nobody is so limited.
-	Reader func(*http.Request) bool
-	Log    *slog.Logger
-	Now    func() time.Time
-	// GUI has LINBIT's GUI, which is served below /ui/ while it has an index.html; nil for none.
+	// IsReadOnly reports whether the sender of a request has read-only access. If it is nil, no user is
+	// read-only.
+	IsReadOnly func(*http.Request) bool
+	Log        *slog.Logger
+	Now        func() time.Time
+	// GUI, if set, contains LINBIT's GUI, which is served below /ui/ as long as it has an index.html.
 	GUI fs.FS
-	// Files has the templates and what pages load; nil takes those that are built in.
+	// Files contains the templates and static files. If it is nil, the embedded files are used.
 	Files fs.FS
 }
 
-// Site serves the pages, and the API beside them.
+// Site serves the web UI and forwards all other requests to the API.
 type Site struct {
 	cfg       Config
 	mux       *http.ServeMux
 	templates *view.Templates
 	files     map[string][]byte
-	changes   *changes
+	notifier  *notifier
 	vault     vault
-	// origin lets only the controller's own pages change something.
+	// origin rejects cross-origin requests that would make changes.
 	origin *http.CrossOriginProtection
 
-	mu     sync.Mutex
-	judged *model.World
-	status v1.ClusterStatus
-	health map[*model.Definition]alerts.Health
-	pace   page.Pace
-	syncs  []page.Sync
+	mu        sync.Mutex
+	evaluated *model.World
+	status    v1.ClusterStatus
+	health    map[*model.Definition]alerts.Health
+	meter     page.RateMeter
+	syncs     []page.Sync
 }
 
-// New makes the site.
+// New returns a Site.
 func New(cfg Config) (*Site, error) {
-	s := &Site{cfg: cfg, mux: http.NewServeMux(), files: map[string][]byte{}, changes: newChanges(), vault: newVault(), origin: http.NewCrossOriginProtection()}
+	s := &Site{cfg: cfg, mux: http.NewServeMux(), files: map[string][]byte{}, notifier: newNotifier(), vault: newVault(), origin: http.NewCrossOriginProtection()}
 	if cfg.Files == nil {
 		s.cfg.Files = view.Files()
 	}
@@ -83,7 +83,7 @@ func New(cfg Config) (*Site, error) {
 	for _, name := range []string{"style.css", "live.js", "keys.js", "icon.svg"} {
 		data, err := fs.ReadFile(s.cfg.Files, "static/"+name)
 		if err != nil {
-			return nil, fmt.Errorf("read the page's file %s: %w", name, err)
+			return nil, fmt.Errorf("read static file %s: %w", name, err)
 		}
 		s.files[name] = data
 		sum.Write(data)
@@ -94,12 +94,12 @@ func New(cfg Config) (*Site, error) {
 	}
 	s.mux.HandleFunc("GET /web/events", s.events)
 	s.mux.HandleFunc("GET /web/{file}", s.file)
-	s.forms()
-	s.pages()
+	s.registerForms()
+	s.registerPages()
 	return s, nil
 }
 
-// ServeHTTP answers for the pages and gives everything else to the API.
+// ServeHTTP serves the web UI and passes all other requests to the API.
 func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/ui" || strings.HasPrefix(r.URL.Path, guiPath) {
 		s.gui(w, r)
@@ -109,23 +109,24 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.cfg.API.ServeHTTP(w, r)
 		return
 	}
-	guard(w.Header())
+	setSecurityHeaders(w.Header())
 	if err := s.origin.Check(r); err != nil {
-		http.Error(w, "This change was asked for by a page of another origin, and refused.", http.StatusForbidden)
+		http.Error(w, "Cross-origin requests may not make changes.", http.StatusForbidden)
 		return
 	}
-	if err := receive(w, r); err != nil {
-		http.Error(w, "The form could not be read: "+err.Error(), http.StatusBadRequest)
+	if err := bufferBody(w, r); err != nil {
+		http.Error(w, "Cannot read the form: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	if _, static := s.files[strings.TrimPrefix(r.URL.Path, "/web/")]; !static && r.URL.Path != "/web/login" && !s.admit(w, r) {
+	if _, static := s.files[strings.TrimPrefix(r.URL.Path, "/web/")]; !static && r.URL.Path != "/web/login" && !s.authorize(w, r) {
 		return
 	}
 	s.mux.ServeHTTP(w, r)
 }
 
-// guard lets a page load nothing but the controller's own files, and be part of no other.
-func guard(h http.Header) {
+// setSecurityHeaders restricts a page to the controller's own files and prevents other pages from embedding
+// it.
+func setSecurityHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
@@ -140,48 +141,48 @@ func (s *Site) file(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	types := map[string]string{".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
-	// The address has the version, so that a new one is another address.
+	// The URL contains the version, so the response can be cached indefinitely.
 	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	write(w, r, http.StatusOK, types[path.Ext(name)]+"; charset=utf-8", data)
 }
 
-// facts are the present state and what it means. Open pages ask at the same moments, so
-// the judgement is shared.
+// facts returns the current state and its evaluation. Open pages reload at the same time, so the evaluation
+// is cached for each World.
 func (s *Site) facts() page.Facts {
 	w := s.cfg.State.World()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.judged != w {
-		s.judged = w
+	if s.evaluated != w {
+		s.evaluated = w
 		s.status, s.health = alerts.Evaluate(w)
-		s.syncs = s.pace.Note(s.cfg.Now(), page.Syncs(w))
+		s.syncs = s.meter.Update(s.cfg.Now(), page.Syncs(w))
 	}
-	f := page.Facts{World: w, Status: s.status, Healths: s.health, Syncs: s.syncs, Now: s.cfg.Now()}
+	f := page.Facts{World: w, Status: s.status, VolumeHealth: s.health, Syncs: s.syncs, Now: s.cfg.Now()}
 	if s.cfg.Progress != nil {
 		f.Progress = s.cfg.Progress()
 	}
 	return f
 }
 
-// show writes a page.
-func (s *Site) show(w http.ResponseWriter, r *http.Request, status int, name string, f page.Frame) {
-	f.Now, f.Scheme, f.Reader = s.cfg.Now(), scheme(r), s.reader(r)
+// render renders a page and writes the response.
+func (s *Site) render(w http.ResponseWriter, r *http.Request, status int, name string, f page.Frame) {
+	f.Now, f.Scheme, f.ReadOnly = s.cfg.Now(), scheme(r), s.isReadOnly(r)
 	data, err := s.templates.Render(name, f)
 	if err != nil {
-		s.cfg.Log.Error("write a page", "page", r.URL.Path, "err", err)
-		http.Error(w, "The page could not be written; see the controller's log.", http.StatusInternalServerError)
+		s.cfg.Log.Error("cannot render a page", "page", r.URL.Path, "err", err)
+		http.Error(w, "Cannot render the page; see the controller's log.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	write(w, r, status, "text/html; charset=utf-8", data)
 }
 
-// minZip is the size from which an answer is worth compressing.
-const minZip = 1000
+// minGzipBytes is the smallest response that is worth compressing.
+const minGzipBytes = 1000
 
-func write(w http.ResponseWriter, r *http.Request, status int, kind string, data []byte) {
-	w.Header().Set("Content-Type", kind)
-	if len(data) >= minZip && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+func write(w http.ResponseWriter, r *http.Request, status int, contentType string, data []byte) {
+	w.Header().Set("Content-Type", contentType)
+	if len(data) >= minGzipBytes && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		var out bytes.Buffer
 		z := gzip.NewWriter(&out)
 		if _, err := z.Write(data); err == nil && z.Close() == nil {
@@ -192,18 +193,18 @@ func write(w http.ResponseWriter, r *http.Request, status int, kind string, data
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
 	w.WriteHeader(status)
-	// A browser that has gone needs no answer.
+	// A write error means that the browser has disconnected.
 	_ = send(w, data)
 }
 
-// stall is how long a client may take to read what it is sent.
-const stall = 30 * time.Second
+// writeTimeout is how long a client may take to read a response.
+const writeTimeout = 30 * time.Second
 
-// send writes to a client that may have stopped reading.
+// send writes and flushes data, and times out if the client has stopped reading.
 func send(w http.ResponseWriter, data []byte) error {
 	conn := http.NewResponseController(w)
-	// Where the connection knows no deadline there is none to be kept.
-	_ = conn.SetWriteDeadline(time.Now().Add(stall))
+	// Ignore the error, because not every connection supports deadlines.
+	_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	defer func() { _ = conn.SetWriteDeadline(time.Time{}) }()
 	if _, err := w.Write(data); err != nil {
 		return fmt.Errorf("write to the browser: %w", err)

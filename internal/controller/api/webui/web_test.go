@@ -19,14 +19,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// state is a fixed cluster.
+// state is a fixed cluster state.
 type state struct{ world *model.World }
 
 func (s state) World() *model.World        { return s.world }
 func (s state) Journal() []v1.JournalEntry { return nil }
 
-// site serves a cluster; the API takes only a token, unless that is empty.
-func site(t testing.TB, w *model.World, token string) http.Handler {
+// newSite returns a web UI for a cluster. If token is not empty, the API requires it.
+func newSite(t testing.TB, w *model.World, token string) http.Handler {
 	t.Helper()
 	s, err := webui.New(webui.Config{State: state{w}, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return time.Unix(0, 0) },
 		API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -50,26 +50,26 @@ func get(h http.Handler, path string) *httptest.ResponseRecorder {
 }
 
 func TestPagesAndAPI(t *testing.T) {
-	h := site(t, model.NewWorld(), "")
+	h := newSite(t, model.NewWorld(), "")
 	for path, want := range map[string]int{"/": 200, "/v1/nodes": http.StatusTeapot, "/metrics": http.StatusTeapot, "/health": http.StatusTeapot,
 		"/nosuch": http.StatusTeapot, "/web/style.css": 200, "/web/nosuch": 404} {
 		if got := get(h, path).Code; got != want {
-			t.Errorf("GET %s answered %d, want %d", path, got, want)
+			t.Errorf("GET %s: status = %d, want %d", path, got, want)
 		}
 	}
 	page := get(h, "/")
 	if csp := page.Header().Get("Content-Security-Policy"); !strings.Contains(csp, "default-src 'none'") || strings.Contains(csp, "unsafe") {
-		t.Errorf("the page's policy is %q", csp)
+		t.Errorf("Content-Security-Policy = %q", csp)
 	}
-	if !strings.Contains(page.Body.String(), "Three steps to the first volume") {
-		t.Errorf("an empty cluster is not told how to begin: %s", page.Body)
+	if !strings.Contains(page.Body.String(), "Get started") {
+		t.Errorf("the overview of an empty cluster has no setup steps: %s", page.Body)
 	}
 }
 
-// TestLogin: pages show nothing to whom the API does not answer, and what was typed into a
-// form before the login is there after it.
+// TestLogin checks that pages reveal nothing to a user whom the API rejects, and that form input survives the
+// login.
 func TestLogin(t *testing.T) {
-	h := site(t, model.NewWorld(), "secret")
+	h := newSite(t, model.NewWorld(), "secret")
 	post := func(path string, form url.Values, cookies ...*http.Cookie) *httptest.ResponseRecorder {
 		r := httptest.NewRequest("POST", path, strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -81,29 +81,29 @@ func TestLogin(t *testing.T) {
 		return w
 	}
 	for _, path := range []string{"/", "/volumes", "/web/events", "/settings"} {
-		if got := get(h, path); got.Code != http.StatusUnauthorized || strings.Contains(got.Body.String(), "steps to the first volume") {
-			t.Errorf("GET %s answered %d: %s", path, got.Code, got.Body)
+		if got := get(h, path); got.Code != http.StatusUnauthorized || strings.Contains(got.Body.String(), "Get started") {
+			t.Errorf("GET %s: status = %d: %s", path, got.Code, got.Body)
 		}
 	}
-	refused := post("/do/add-node", url.Values{"name": {"n1"}, "address": {"10.0.0.1"}, "step": {"do"}}).Body.String()
+	denied := post("/do/add-node", url.Values{"name": {"n1"}, "address": {"10.0.0.1"}, "step": {"do"}}).Body.String()
 	const next = "/do/add-node?address=10.0.0.1&name=n1"
-	if !strings.Contains(html.UnescapeString(refused), next) {
-		t.Errorf("what was typed is lost: %s", refused)
+	if !strings.Contains(html.UnescapeString(denied), next) {
+		t.Errorf("the form input was lost: %s", denied)
 	}
 	if got := post("/web/login", url.Values{"token": {"guess"}, "next": {next}}); got.Code != http.StatusUnauthorized || len(got.Result().Cookies()) > 0 {
-		t.Errorf("a wrong token is taken: %d", got.Code)
+		t.Errorf("a wrong token was accepted: status = %d", got.Code)
 	}
 	got := post("/web/login", url.Values{"token": {"secret"}, "next": {next}})
 	if got.Code != http.StatusSeeOther || got.Header().Get("Location") != next {
-		t.Fatalf("the login answered %d: %s", got.Code, got.Body)
+		t.Fatalf("login: status = %d: %s", got.Code, got.Body)
 	}
 	c := got.Result().Cookies()[0]
 	if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode {
-		t.Errorf("the cookie can be read or sent by others: %v", c)
+		t.Errorf("the cookie is not HttpOnly and SameSite=Strict: %v", c)
 	}
-	for _, foreign := range []string{"//evil.example", `/\evil.example`, "/\t/evil.example"} {
-		if to := post("/web/login", url.Values{"token": {"secret"}, "next": {foreign}}).Header().Get("Location"); to != "/" {
-			t.Errorf("the login leads to %q", to)
+	for _, external := range []string{"//evil.example", `/\evil.example`, "/\t/evil.example"} {
+		if to := post("/web/login", url.Values{"token": {"secret"}, "next": {external}}).Header().Get("Location"); to != "/" {
+			t.Errorf("the login redirects to %q", to)
 		}
 	}
 	r := httptest.NewRequest("GET", "/", nil)
@@ -111,46 +111,47 @@ func TestLogin(t *testing.T) {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	if w.Code != http.StatusOK || strings.Contains(w.Body.String(), "secret") {
-		t.Errorf("after the login the page answers %d: %s", w.Code, w.Body)
+		t.Errorf("after the login: status = %d: %s", w.Code, w.Body)
 	}
 }
 
-// TestStrangersSendNoLargeForms: a login is read before anybody is known.
-func TestStrangersSendNoLargeForms(t *testing.T) {
-	h := site(t, model.NewWorld(), "secret")
+// TestLargeLoginFormIsRejected covers the login form, which is read before the user is authenticated.
+func TestLargeLoginFormIsRejected(t *testing.T) {
+	h := newSite(t, model.NewWorld(), "secret")
 	for length, want := range map[int]int{10: http.StatusUnauthorized, 100 << 10: http.StatusBadRequest} {
 		r := httptest.NewRequest("POST", "/web/login", strings.NewReader("token="+strings.Repeat("a", length)))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)
 		if w.Code != want {
-			t.Errorf("a form of %d bytes is answered with %d, want %d", length, w.Code, want)
+			t.Errorf("form of %d bytes: status = %d, want %d", length, w.Code, want)
 		}
 	}
 }
 
-// TestReaders: who may only look sees what could be done, and cannot begin it.
-func TestReaders(t *testing.T) {
+// TestReadOnlyUser checks that a read-only user sees the actions but cannot start them.
+func TestReadOnlyUser(t *testing.T) {
 	api := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	h, err := webui.New(webui.Config{State: state{model.NewWorld()}, API: api, Log: slog.New(slog.DiscardHandler), Now: time.Now,
-		Reader: func(r *http.Request) bool { return r.Header.Get("Authorization") == "" }})
+		IsReadOnly: func(r *http.Request) bool { return r.Header.Get("Authorization") == "" }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body := get(h, "/nodes").Body.String(); strings.Contains(body, `href="/do/`) || !strings.Contains(body, "Add a node") || !strings.Contains(body, "You may look") {
-		t.Errorf("a reader is offered changes, or not told why there are none: %s", body)
+	if body := get(h, "/nodes").Body.String(); strings.Contains(body, `href="/do/`) || !strings.Contains(body, "Add node") || !strings.Contains(body, "You have read-only access") {
+		t.Errorf("a read-only user is offered actions, or the read-only notice is missing: %s", body)
 	}
 	r := httptest.NewRequest("GET", "/nodes", nil)
 	r.AddCookie(&http.Cookie{Name: "holdfast-token", Value: "operator"})
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	if !strings.Contains(w.Body.String(), `href="/do/add-node"`) {
-		t.Errorf("who has logged in may still only look: %s", w.Body)
+		t.Errorf("a logged-in operator is still read-only: %s", w.Body)
 	}
 }
 
-// TestPlansAtOnce: the plans of many volumes are asked for side by side, and shown in their order.
-func TestPlansAtOnce(t *testing.T) {
+// TestConcurrentPlansKeepOrder checks that the plans of many volumes, which are requested concurrently, are
+// shown in order.
+func TestConcurrentPlansKeepOrder(t *testing.T) {
 	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(v1.Plan{Changes: []v1.PlanChange{{Action: v1.PlanActionDestroy, Object: "resource-definition", Name: path.Base(r.URL.Path)}}})
 	})
@@ -169,16 +170,17 @@ func TestPlansAtOnce(t *testing.T) {
 		got += m[1] + " "
 	}
 	if got != want {
-		t.Errorf("the plan is about %s", got)
+		t.Errorf("the plan lists %s", got)
 	}
 }
 
-// TestTextFromOutside: markup stays text, and characters that hide or reorder text are made visible.
-func TestTextFromOutside(t *testing.T) {
+// TestUntrustedTextIsEscaped checks that markup is escaped and that characters that hide or reorder text are
+// replaced.
+func TestUntrustedTextIsEscaped(t *testing.T) {
 	const hostile = "<img src=x>\x1b[2J\u202egnp.exe"
 	tx := model.NewWorld().Begin(model.Env{})
 	tx.PutGroup(&model.Group{Name: "safe", Description: hostile})
-	h := site(t, tx.Commit(1), "")
+	h := newSite(t, tx.Commit(1), "")
 	for _, path := range []string{"/groups", "/search?q=" + url.QueryEscape(hostile), "/volumes/" + url.PathEscape(hostile), "/do/grow?volume=" + url.QueryEscape(hostile)} {
 		if body := get(h, path).Body.String(); strings.Contains(body, "<img") || strings.ContainsAny(body, "\x1b\u202e") || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
 			t.Errorf("%s: %s", path, body)

@@ -19,3 +19,11 @@ func (r Reason) Explain(failedNodes string) (cause, fix string) {
 	}
 	return "", ""
 }
+
+// Label returns the name of the reason for display. It differs from the stored value where that is unclear.
+func (r Reason) Label() string {
+	if r == NewReplica {
+		return "new replica"
+	}
+	return string(r)
+}

@@ -19,7 +19,7 @@ const (
 	Inactive Reason = "inactive"
 	// UnknownToPeers means that the replica is joining and some nodes do not have it in their configuration
 	// yet.
-	UnknownToPeers Reason = "not known to all"
+	UnknownToPeers Reason = "unknown to peers"
 	// NoDisks means that both replicas are diskless, so they have nothing to exchange.
 	NoDisks Reason = "no disks"
 	// NewReplica means that a diskful replica was added while the peer's node was unreachable. Writes on the

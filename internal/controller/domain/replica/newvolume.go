@@ -12,7 +12,7 @@ import (
 // CheckNewVolume rejects an additional volume while a diskless Primary is not connected to any diskful
 // replica. DRBD 9.3.3 would not let that node reconnect, for any volume, until the application closes the
 // device: the handshake times out if the node does not have the new volume, and is aborted if the node has
-// the volume but has never seen its data (lab scenario replicated/volume-added-while-cut-off).
+// the volume but has never seen its data (lab scenario replicated/volume-added-while-isolated).
 func CheckNewVolume(w *model.World, d *model.Definition) error {
 	all := Replicas(w, d.Name)
 	for _, r := range all {

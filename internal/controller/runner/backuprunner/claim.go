@@ -10,16 +10,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// claim makes the name of a backup its own. It answers errNotYet then: the next look sees what was stored.
-func (s *Shipper) claim(ctx context.Context, store shipping.Store, t *model.Transfer) error {
-	if err := store.Put(ctx, backup.Claim(t), []byte(t.SnapshotUUID)); err != nil {
+// claim reserves the name of a backup on the remote. On success it returns errRetryLater, so that the next
+// poll sees the stored claim.
+func (s *Runner) claim(ctx context.Context, store shipping.Store, t *model.Transfer) error {
+	if err := store.Put(ctx, backup.ClaimKey(t), []byte(t.SnapshotUUID)); err != nil {
 		return err
 	}
-	// Claims first: a rival removes its claim only after it has written its description.
+	// List claims first, because a competing writer removes its claim only after it has written its manifest.
 	taken := false
-	for _, prefix := range []string{backup.Claims(t), t.Backup + ".meta"} {
+	for _, prefix := range []string{backup.ClaimPrefix(t), t.Backup + ".meta"} {
 		err := store.List(ctx, prefix, func(o shipping.Object) bool {
-			taken = taken || o.Key != backup.Claim(t)
+			taken = taken || o.Key != backup.ClaimKey(t)
 			return !taken
 		})
 		if err != nil {
@@ -27,9 +28,9 @@ func (s *Shipper) claim(ctx context.Context, store shipping.Store, t *model.Tran
 		}
 	}
 	if taken {
-		return apierror.New(v1.FailInvalidBackupConfig, "Remote '%s' has another backup named '%s'.", t.Remote, t.Backup).
-			Fix("Where clusters share a bucket, give each its own property BackupShipping/S3KeySuffix.")
+		return apierror.New(v1.FailInvalidBackupConfig, "Remote '%s' already has a backup named '%s'.", t.Remote, t.Backup).
+			Fix("If clusters share a bucket, give each a different value for the property BackupShipping/S3KeySuffix.")
 	}
-	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Claimed(tx, t); return nil })
-	return errNotYet
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkClaimed(tx, t); return nil })
+	return errRetryLater
 }

@@ -14,28 +14,28 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// askEvery is how often another cluster is asked how far it is.
-const askEvery = 2 * time.Second
+// clusterPollInterval is how often another cluster is polled for its progress.
+const clusterPollInterval = 2 * time.Second
 
-// Cluster is the controller of another cluster. Errors that match ErrRefused are its own words;
-// others may go away.
+// Cluster is the controller of another cluster. An error that matches ErrRejected is a final response from
+// that controller; other errors may be temporary.
 type Cluster interface {
-	// Receive has it fetch a snapshot; asking again changes nothing. The error may be ErrNoBase.
+	// Receive asks the cluster to fetch a snapshot. It is idempotent and may return ErrNoBase.
 	Receive(ctx context.Context, r v1.BackupReceive) error
-	// Received tells how far it is with that, by its id.
+	// Received returns the progress of the receive with the given ID.
 	Received(ctx context.Context, id string) (v1.BackupReceived, error)
-	// EndReceive has it give that up.
+	// EndReceive aborts the receive with the given ID.
 	EndReceive(ctx context.Context, id string) error
 }
 
-// ErrNoBase is another cluster that has not the snapshot that a transfer rests on.
-var ErrNoBase = errors.New("the other cluster does not have the snapshot before")
+// ErrNoBase means that the other cluster does not have the base snapshot of an incremental transfer.
+var ErrNoBase = errors.New("the other cluster does not have the base snapshot")
 
-// ErrRefused is another cluster that does not want what it is asked for.
-var ErrRefused = errors.New("the other cluster refuses")
+// ErrRejected means that the other cluster rejected a request.
+var ErrRejected = errors.New("the other cluster rejected the request")
 
-// cluster reaches the controller that a transfer goes to.
-func (s *Shipper) cluster(t *model.Transfer) (Cluster, error) {
+// cluster returns a client for the controller of a transfer's remote.
+func (s *Runner) cluster(t *model.Transfer) (Cluster, error) {
 	w := s.cfg.Engine.World()
 	r, err := remote.Find(w, t.Remote, model.RemoteLinstor)
 	if err != nil {
@@ -51,19 +51,19 @@ func (s *Shipper) cluster(t *model.Transfer) (Cluster, error) {
 	return s.cfg.Cluster(other)
 }
 
-// handOver has another cluster fetch a snapshot that a node offers, and learns how far it is.
-func (s *Shipper) handOver(ctx context.Context, t *model.Transfer) {
+// pollCluster asks another cluster to fetch the snapshot that a node offers, and tracks its progress.
+func (s *Runner) pollCluster(ctx context.Context, t *model.Transfer) {
 	s.mu.Lock()
-	rep, early := s.reports[t.ID], time.Since(s.asked[t.ID]) < askEvery
-	if !early {
-		s.asked[t.ID] = time.Now()
+	rep, tooSoon := s.reports[t.ID], time.Since(s.lastPolled[t.ID]) < clusterPollInterval
+	if !tooSoon {
+		s.lastPolled[t.ID] = time.Now()
 	}
 	s.mu.Unlock()
-	if rep.Offer == nil || early {
+	if rep.Offer == nil || tooSoon {
 		return
 	}
-	if err := s.fetched(ctx, t, rep); err != nil && ctx.Err() == nil {
-		s.unheard(ctx, t, err)
+	if err := s.advanceReceive(ctx, t, rep); err != nil && ctx.Err() == nil {
+		s.handleClusterError(ctx, t, err)
 		return
 	}
 	s.mu.Lock()
@@ -71,11 +71,12 @@ func (s *Shipper) handOver(ctx context.Context, t *model.Transfer) {
 	delete(s.failing, t.ID)
 }
 
-// fetched asks the other cluster, and ends the transfer when that has all data.
-func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+// advanceReceive sends the next request to the other cluster, and completes the transfer once that cluster
+// has all data.
+func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	to, err := s.cluster(t)
+	target, err := s.cluster(t)
 	if err != nil {
 		return err
 	}
@@ -83,59 +84,65 @@ func (s *Shipper) fetched(ctx context.Context, t *model.Transfer, rep wire.ShipR
 		return s.toLinstor(ctx, t, rep)
 	}
 	if !t.To.Accepted {
-		order, err := backup.Order(s.cfg.Engine.World(), t, rep, time.Now(), entropy.Bytes)
+		req, err := backup.ReceiveRequest(s.cfg.Engine.World(), t, rep, time.Now(), entropy.Bytes)
 		if err != nil {
 			return err
 		}
-		err = to.Receive(ctx, order)
+		err = target.Receive(ctx, req)
 		if errors.Is(err, ErrLinstor) && t.Base == "" {
-			s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.ByLinstor(tx, t); return nil })
+			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkLinstorReceiver(tx, t); return nil })
 			return nil
 		}
 		if (errors.Is(err, ErrNoBase) || errors.Is(err, ErrLinstor)) && t.Base != "" {
-			s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.SendAll(tx, t); return nil })
+			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.RestartAsFull(tx, t); return nil })
 			return nil
 		} else if err != nil {
 			return err
 		}
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Accepted(tx, t); return nil })
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkAccepted(tx, t); return nil })
 		return nil
 	}
-	state, err := to.Received(ctx, t.ID)
+	state, err := target.Received(ctx, t.ID)
 	switch {
 	case err != nil:
 		return err
 	case !state.Done:
 		return nil
 	case state.Problem != "":
-		return fmt.Errorf("%w: %s", ErrRefused, state.Problem)
+		return fmt.Errorf("%w: %s", ErrRejected, state.Problem)
 	}
-	if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, rep.TransferredKiB*1024); return nil }) {
-		s.retain(ctx, t)
+	if s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.FinishUpload(tx, t, rep.TransferredKiB*1024)
+		return nil
+	}) {
+		s.applyRetention(ctx, t)
 	}
 	return nil
 }
 
-// unheard gives a transfer up where the other cluster refuses it, or was out of reach for long.
-func (s *Shipper) unheard(ctx context.Context, t *model.Transfer, err error) {
-	s.cfg.Log.Warn("another cluster was not asked to fetch a snapshot", "res", t.Definition, "remote", t.Remote, "err", err)
-	if errors.Is(err, ErrRefused) || s.failingFor(t) > patience {
+// handleClusterError aborts a transfer if the other cluster rejected it or has been unreachable for too long.
+func (s *Runner) handleClusterError(ctx context.Context, t *model.Transfer, err error) {
+	s.cfg.Log.Warn("request to another cluster failed", "res", t.Definition, "remote", t.Remote, "err", err)
+	if errors.Is(err, ErrRejected) || s.failingFor(t) > outageTimeout {
 		s.fail(ctx, t, err)
 	}
 }
 
-// takeBack tells the other cluster that a snapshot is not sent any more; false goes on at the
-// next look.
-func (s *Shipper) takeBack(ctx context.Context, t *model.Transfer) bool {
+// cancelReceive notifies the other cluster that a snapshot is no longer being sent. If it returns false, the
+// next poll tries again.
+func (s *Runner) cancelReceive(ctx context.Context, t *model.Transfer) bool {
 	if !t.To.Accepted {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	to, err := s.cluster(t)
+	target, err := s.cluster(t)
 	if err == nil {
-		err = to.EndReceive(ctx, t.ID)
+		err = target.EndReceive(ctx, t.ID)
 	}
-	// It notices by itself that the snapshot is not offered any more.
-	return ctx.Err() == nil && (err == nil || errors.Is(err, ErrRefused)) || time.Since(*t.Started) > patience
+	if ctx.Err() == nil && (err == nil || errors.Is(err, ErrRejected)) {
+		return true
+	}
+	// Stop trying eventually. The other cluster also detects that the snapshot is no longer offered.
+	return time.Since(*t.Started) > outageTimeout
 }

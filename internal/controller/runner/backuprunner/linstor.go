@@ -12,92 +12,97 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// ErrLinstor is another cluster that LINSTOR controls.
-var ErrLinstor = errors.New("LINSTOR controls the other cluster")
+// ErrLinstor means that the other cluster is managed by LINSTOR.
+var ErrLinstor = errors.New("the other cluster is managed by LINSTOR")
 
-// Linstor is the controller of a LINSTOR cluster. There the receiving node waits, and the sending one
-// connects to it.
+// Linstor is the controller of a LINSTOR cluster. In LINSTOR's protocol the receiving node listens and the
+// sending node connects to it.
 type Linstor interface {
-	// ToLinstor has a node there wait for a snapshot of ours. It says where by a call of its own.
+	// ToLinstor asks LINSTOR to have a node listen for our snapshot. LINSTOR reports the address in a
+	// separate request.
 	ToLinstor(ctx context.Context, r v1.LinstorShipRequest) error
-	// FromLinstor tells where one of our nodes waits for a snapshot of theirs.
+	// FromLinstor sends LINSTOR the address at which one of our nodes listens for its snapshot.
 	FromLinstor(ctx context.Context, r v1.LinstorReceiveRequest) error
-	// LinstorDone tells that a snapshot of theirs has arrived.
+	// LinstorDone notifies LINSTOR that its snapshot has been received.
 	LinstorDone(ctx context.Context, r v1.LinstorDone) error
 }
 
-func (s *Shipper) linstor(t *model.Transfer) (Linstor, error) {
+func (s *Runner) linstor(t *model.Transfer) (Linstor, error) {
 	c, err := s.cluster(t)
 	if err != nil {
 		return nil, err
 	}
 	l, ok := c.(Linstor)
 	if !ok {
-		return nil, fmt.Errorf("%w: remote '%s' is this cluster itself", ErrRefused, t.Remote)
+		return nil, fmt.Errorf("%w: remote '%s' refers to the local cluster", ErrRejected, t.Remote)
 	}
 	return l, nil
 }
 
-// toLinstor takes the next step of sending a snapshot to a LINSTOR cluster.
-func (s *Shipper) toLinstor(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
+// toLinstor performs the next step of sending a snapshot to a LINSTOR cluster.
+func (s *Runner) toLinstor(ctx context.Context, t *model.Transfer, rep wire.ShipReport) error {
 	switch {
 	case !t.To.Accepted:
-		order, err := backup.LinstorOrder(s.cfg.Engine.World(), t, rep, time.Now())
+		req, err := backup.LinstorShipRequest(s.cfg.Engine.World(), t, rep, time.Now())
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrRefused, err)
+			return fmt.Errorf("%w: %w", ErrRejected, err)
 		}
-		to, err := s.linstor(t)
+		target, err := s.linstor(t)
 		if err != nil {
 			return err
 		}
-		if err := to.ToLinstor(ctx, order); err != nil {
+		if err := target.ToLinstor(ctx, req); err != nil {
 			return err
 		}
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Accepted(tx, t); return nil })
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkAccepted(tx, t); return nil })
 	case rep.Done:
-		if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, rep.TransferredKiB*1024); return nil }) {
-			s.retain(ctx, t)
+		if s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			backup.FinishUpload(tx, t, rep.TransferredKiB*1024)
+			return nil
+		}) {
+			s.applyRetention(ctx, t)
 		}
-	case t.To.Linstor.Host == "" && time.Since(*t.Started) > patience:
-		return fmt.Errorf("%w: it has not said within %s where to send the snapshot to; its remote for this cluster may have a wrong address", ErrRefused, patience)
+	case t.To.Linstor.Host == "" && time.Since(*t.Started) > outageTimeout:
+		return fmt.Errorf("%w: it did not report a destination for the snapshot within %s; its remote for this cluster may have the wrong address", ErrRejected, outageTimeout)
 	}
 	return nil
 }
 
-// invite has a LINSTOR cluster send a snapshot, once our node waits for it.
-func (s *Shipper) invite(ctx context.Context, t *model.Transfer) {
+// invite asks a LINSTOR cluster to send a snapshot, once our node is listening for it.
+func (s *Runner) invite(ctx context.Context, t *model.Transfer) {
 	s.mu.Lock()
 	rep := s.reports[t.ID]
 	s.mu.Unlock()
-	call, ready := backup.Invitation(s.cfg.Engine.World(), t, rep)
+	req, ready := backup.LinstorReceiveRequest(s.cfg.Engine.World(), t, rep)
 	if !ready {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	from, err := s.linstor(t)
+	source, err := s.linstor(t)
 	if err == nil {
-		err = from.FromLinstor(ctx, call)
+		err = source.FromLinstor(ctx, req)
 	}
 	if err != nil {
-		s.unheard(ctx, t, err)
+		s.handleClusterError(ctx, t, err)
 		return
 	}
-	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Invited(tx, t); return nil })
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkSenderNotified(tx, t); return nil })
 }
 
-// acknowledge lets a LINSTOR cluster forget a transfer. It remembers it until its next start otherwise.
-func (s *Shipper) acknowledge(ctx context.Context, t *model.Transfer) {
+// acknowledge notifies a LINSTOR cluster that a transfer is complete. Otherwise LINSTOR would keep the
+// transfer until its next restart.
+func (s *Runner) acknowledge(ctx context.Context, t *model.Transfer) {
 	if t.From == nil || t.From.Linstor == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	from, err := s.linstor(t)
+	source, err := s.linstor(t)
 	if err == nil {
-		err = from.LinstorDone(ctx, v1.LinstorDone{Responses: []byte("[]"), LinstorRemoteName: t.From.Linstor.Remote, StltRemoteName: t.From.Linstor.CallbackID})
+		err = source.LinstorDone(ctx, v1.LinstorDone{Responses: []byte("[]"), LinstorRemoteName: t.From.Linstor.Remote, StltRemoteName: t.From.Linstor.CallbackID})
 	}
 	if err != nil {
-		s.cfg.Log.Warn("another cluster was not told that its snapshot has arrived", "res", t.Definition, "remote", t.Remote, "err", err)
+		s.cfg.Log.Warn("failed to notify another cluster that its snapshot was received", "res", t.Definition, "remote", t.Remote, "err", err)
 	}
 }

@@ -11,34 +11,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// localCluster is this cluster as the receiver of its own snapshots.
+// localCluster implements Cluster for snapshots that this cluster ships to itself.
 type localCluster struct{ engine *engine.Engine }
 
 // Receive implements Cluster.
 func (l localCluster) Receive(ctx context.Context, r v1.BackupReceive) error {
 	_, err := l.engine.Do(ctx, "backup", func(tx *model.Tx) error { _, err := backup.Receive(tx, &r); return err })
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundSnapshot {
-		return fmt.Errorf("%w: %w", ErrNoBase, refusal(err))
+		return fmt.Errorf("%w: %w", ErrNoBase, asRejection(err))
 	}
-	return refusal(err)
+	return asRejection(err)
 }
 
 // Received implements Cluster.
 func (l localCluster) Received(_ context.Context, id string) (v1.BackupReceived, error) {
-	state, err := backup.Received(l.engine.World(), id)
-	return state, refusal(err)
+	state, err := backup.ReceiveStatus(l.engine.World(), id)
+	return state, asRejection(err)
 }
 
 // EndReceive implements Cluster.
 func (l localCluster) EndReceive(ctx context.Context, id string) error {
-	_, err := l.engine.Do(ctx, "backup", func(tx *model.Tx) error { backup.EndReceive(tx, id); return nil })
+	_, err := l.engine.Do(ctx, "backup", func(tx *model.Tx) error { backup.AbortReceive(tx, id); return nil })
 	return err
 }
 
-// refusal marks a fault as a decision that asking again does not change.
-func refusal(err error) error {
+// asRejection marks an API error as final, meaning that a retry would not change the result.
+func asRejection(err error) error {
 	if _, ok := apierror.As(err); ok && !engine.MayBeStored(err) {
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return fmt.Errorf("%w: %w", ErrRejected, err)
 	}
 	return err
 }

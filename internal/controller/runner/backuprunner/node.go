@@ -20,104 +20,105 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
 )
 
-// ask gives the question that a node with work is asked now; nil for none. The caller holds mu.
-func (s *Shipper) ask(name string, ts []*model.Transfer) func(context.Context) {
+// pollNode returns a function that polls a node with transfers, or nil if there is nothing to do now. The
+// caller must hold mu.
+func (s *Runner) pollNode(name string, transfers []*model.Transfer) func(context.Context) {
 	peer, online := s.cfg.Peer(name)
 	n := s.nodes[name]
 	if n == nil {
-		n = &node{at: time.Now()}
+		n = &node{lastSeen: time.Now()}
 		s.nodes[name] = n
 	}
-	if n.asking {
+	if n.polling {
 		return nil
 	}
 	if !online {
-		if time.Since(n.at) < patience {
+		if time.Since(n.lastSeen) < outageTimeout {
 			return nil
 		}
 		return func(ctx context.Context) {
-			for _, t := range ts {
-				s.fail(ctx, t, fmt.Errorf("node '%s' has been out of reach for %s", name, patience))
+			for _, t := range transfers {
+				s.fail(ctx, t, fmt.Errorf("node '%s' has been unreachable for %s", name, outageTimeout))
 			}
 		}
 	}
-	n.asking = true
+	n.polling = true
 	return func(ctx context.Context) {
-		answer, asked, err := s.tell(ctx, peer, name, ts)
-		// Until what it says is stored it is not asked again: it may have been restarted, and
-		// would do once more what others rely on already.
+		resp, sent, err := s.sendJobs(ctx, peer, name, transfers)
+		// Do not poll the node again until its response is stored. It may have been restarted, and would then
+		// repeat work that other steps already depend on.
 		defer func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			n.asking = false
+			n.polling = false
 		}()
 		s.mu.Lock()
 		if err == nil {
-			n.at, n.holds = time.Now(), append(asked, answer.CleaningUp...)
-			for _, r := range answer.Jobs {
-				s.reports[r.ID], s.histories[r.ID] = r, s.histories[r.ID].add(n.at, r)
+			n.lastSeen, n.jobIDs = time.Now(), append(sent, resp.CleaningUp...)
+			for _, r := range resp.Jobs {
+				s.reports[r.ID], s.histories[r.ID] = r, s.histories[r.ID].add(n.lastSeen, r)
 			}
 		}
 		s.mu.Unlock()
 		if err != nil {
-			s.cfg.Log.Warn("a node was not told of its work for backups", "node", name, "err", err)
+			s.cfg.Log.Warn("failed to send backup jobs to a node", "node", name, "err", err)
 			return
 		}
-		for _, r := range answer.Jobs {
-			if i := slices.IndexFunc(ts, func(t *model.Transfer) bool { return t.ID == r.ID }); i >= 0 {
-				s.take(ctx, ts[i], r)
+		for _, r := range resp.Jobs {
+			if i := slices.IndexFunc(transfers, func(t *model.Transfer) bool { return t.ID == r.ID }); i >= 0 {
+				s.applyReport(ctx, transfers[i], r)
 			}
 		}
 	}
 }
 
-// tell hands a node its work, and answers the ids of what it was asked for.
-func (s *Shipper) tell(ctx context.Context, peer link.Peer, name string, ts []*model.Transfer) (wire.ShipResponse, []string, error) {
+// sendJobs sends a node its jobs. It returns the response and the IDs of the jobs that were sent.
+func (s *Runner) sendJobs(ctx context.Context, peer link.Peer, name string, transfers []*model.Transfer) (wire.ShipResponse, []string, error) {
 	req := wire.ShipRequest{Fence: s.cfg.Fence(), RateKiB: backup.Rate(s.cfg.Engine.World(), name)}
 	var ids []string
-	for _, t := range ts {
+	for _, t := range transfers {
 		job, err := s.job(ctx, t)
-		if errors.Is(err, errNotYet) {
+		if errors.Is(err, errRetryLater) {
 			continue
 		}
 		if err != nil {
 			s.fail(ctx, t, err)
 			continue
 		}
-		req.Jobs, ids = append(req.Jobs, backup.Current(s.cfg.Engine.World(), t, job)), append(ids, job.ID)
+		req.Jobs, ids = append(req.Jobs, backup.RefreshJob(s.cfg.Engine.World(), t, job)), append(ids, job.ID)
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	answer, err := peer.Ship(ctx, req)
-	return answer, ids, err
+	resp, err := peer.Ship(ctx, req)
+	return resp, ids, err
 }
 
-// errNotYet is work that cannot begin now, but later.
-var errNotYet = errors.New("not yet")
+// errRetryLater means that the work cannot start now and will be retried.
+var errRetryLater = errors.New("retry later")
 
-// fail ends a transfer, unless what is in its way may go away.
-func (s *Shipper) fail(ctx context.Context, t *model.Transfer, err error) {
+// fail marks a transfer as failed, unless the controller is shutting down.
+func (s *Runner) fail(ctx context.Context, t *model.Transfer, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Fail(tx, t, words(err), false); return nil })
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Fail(tx, t, errorText(err), false); return nil })
 }
 
-// words is an error with its cause and its correction.
-func words(err error) string {
+// errorText formats an error with its cause and correction.
+func errorText(err error) string {
 	if f, ok := apierror.As(err); ok {
 		return strings.TrimSpace(f.Error() + " " + f.Correction)
 	}
 	return err.Error()
 }
 
-// job is worked out when a transfer is first given to its node: what it rests on must be there,
-// and its name must be free.
-func (s *Shipper) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, error) {
+// job returns the job for a transfer. The job is built when the transfer is first sent to its node; at that
+// point its base must exist and its name must be unused.
+func (s *Runner) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, error) {
 	s.mu.Lock()
-	job, known := s.jobs[t.ID]
+	job, cached := s.jobs[t.ID]
 	s.mu.Unlock()
-	if known {
+	if cached {
 		return job, nil
 	}
 	w := s.cfg.Engine.World()
@@ -126,7 +127,7 @@ func (s *Shipper) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, err
 		job, err = backup.Job(w, t, c)
 	}
 	if err != nil {
-		return job, s.later(w, t, err)
+		return job, s.deferIfTemporary(w, t, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,69 +136,70 @@ func (s *Shipper) job(ctx context.Context, t *model.Transfer) (wire.ShipJob, err
 	return job, nil
 }
 
-// prepare reads what there is at the remote of a transfer, and makes sure of a place for a new
-// backup.
-func (s *Shipper) prepare(ctx context.Context, w *model.World, t *model.Transfer) (*backupmanifest.Catalog, error) {
+// prepare reads the catalog of a transfer's remote or, for a new backup, reserves its name.
+func (s *Runner) prepare(ctx context.Context, w *model.World, t *model.Transfer) (*backupmanifest.Catalog, error) {
 	switch {
 	case t.To != nil:
 		return nil, nil
 	case t.From != nil:
-		return backup.Offered(t.From)
+		return backup.OfferedCatalog(t.From)
 	}
 	store, err := s.open(w, t.Remote)
 	if err != nil {
 		return nil, err
 	}
 	if t.Kind == model.TransferBackup {
-		return nil, s.free(ctx, store, t)
+		return nil, s.reserve(ctx, store, t)
 	}
-	return s.read(ctx, t.Remote, store, "")
+	return s.readCatalog(ctx, t.Remote, store, "")
 }
 
-// later tells errors that may go away by themselves: a remote that does not answer, or a
-// master passphrase that nobody has entered yet.
-func (s *Shipper) later(w *model.World, t *model.Transfer, err error) error {
+// deferIfTemporary returns errRetryLater if err may resolve on its own, as when a remote is unreachable or
+// the master passphrase has not been entered yet. Otherwise it returns err.
+func (s *Runner) deferIfTemporary(w *model.World, t *model.Transfer, err error) error {
 	_, unlocked := w.MasterKey()
-	f, named := apierror.As(err)
-	temporary := !errors.Is(err, shipping.ErrPermanent) && !errors.Is(err, shipping.ErrNotFound) && (!named || f.Err != nil)
-	if errors.Is(err, errNotYet) || !unlocked && w.Crypt() != nil || temporary && s.failingFor(t) < patience {
-		s.cfg.Log.Debug("work for a backup waits", "res", t.Definition, "err", err)
-		return errNotYet
+	f, isAPIError := apierror.As(err)
+	permanent := errors.Is(err, shipping.ErrPermanent) || errors.Is(err, shipping.ErrNotFound)
+	temporary := !permanent && (!isAPIError || f.Err != nil)
+	waiting := errors.Is(err, errRetryLater) || (!unlocked && w.Crypt() != nil)
+	if waiting || (temporary && s.failingFor(t) < outageTimeout) {
+		s.cfg.Log.Debug("backup work postponed", "res", t.Definition, "err", err)
+		return errRetryLater
 	}
 	return err
 }
 
-// patience is how long a remote may be out of reach before a transfer is given up.
-const patience = 10 * time.Minute
+// outageTimeout is how long a remote may be unreachable before a transfer is aborted.
+const outageTimeout = 10 * time.Minute
 
-// free makes sure that a backup replaces no other, and that the whole chain below it is still there:
-// lifecycle rules of buckets remove the full backup first.
-func (s *Shipper) free(ctx context.Context, store shipping.Store, t *model.Transfer) error {
+// reserve ensures that a backup does not overwrite another backup, and that its entire chain of bases still
+// exists. Bucket lifecycle rules delete the full backup first.
+func (s *Runner) reserve(ctx context.Context, store shipping.Store, t *model.Transfer) error {
 	if !backup.OwnsName(t) {
 		return s.claim(ctx, store, t)
 	}
 	if t.BaseBackup == "" {
 		return nil
 	}
-	c, err := s.read(ctx, t.Remote, store, t.Definition+"_")
+	c, err := s.readCatalog(ctx, t.Remote, store, t.Definition+"_")
 	if err != nil {
 		return err
 	}
-	if base, there := c.Find(t.BaseBackup); there && backup.Sound(s.cfg.Engine.World(), t.Remote, c, base) {
+	if base, exists := c.Find(t.BaseBackup); exists && backup.IsIntact(s.cfg.Engine.World(), t.Remote, c, base) {
 		return nil
 	}
-	s.cfg.Log.Warn("the last backup is incomplete or damaged; a full backup is made",
+	s.cfg.Log.Warn("the previous backup is incomplete or damaged; creating a full backup",
 		"res", t.Definition, "remote", t.Remote)
-	s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 		next := *t
 		next.Base, next.BaseBackup, next.BaseSnapshot = "", "", ""
 		tx.PutTransfer(&next)
 		return nil
 	})
-	return errNotYet
+	return errRetryLater
 }
 
-func (s *Shipper) open(w *model.World, name string) (shipping.Store, error) {
+func (s *Runner) open(w *model.World, name string) (shipping.Store, error) {
 	r, err := remote.Find(w, name, model.RemoteS3)
 	if err != nil {
 		return nil, err
@@ -209,59 +211,59 @@ func (s *Shipper) open(w *model.World, name string) (shipping.Store, error) {
 	return s.cfg.Open(link)
 }
 
-// take takes over what a node says of a transfer.
-func (s *Shipper) take(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
+// applyReport processes a node's report about a transfer.
+func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
 	if r.Done && t.Kind != model.TransferBackup {
 		s.mu.Lock()
 		job := s.jobs[t.ID]
 		s.mu.Unlock()
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.NoteRead(tx, t, job); return nil })
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.RecordRead(tx, t, job); return nil })
 	}
 	switch {
 	case r.Problem != nil:
-		why := words(&apierror.Error{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-			backup.FailOnNode(tx, t, why, r.Problem)
+		reason := errorText(&apierror.Error{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			backup.FailOnNode(tx, t, reason, r.Problem)
 			return nil
 		})
 	case !r.Done || t.To != nil:
 	case t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest:
-		s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Proven(tx, t, r); return nil })
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.FinishVerification(tx, t, r); return nil })
 	case t.Kind == model.TransferRestore:
 		s.acknowledge(ctx, t)
-		why := errors.New("its replica could not be stored; the controller's log says why")
-		if !s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
-			err := backup.Fetched(tx, t, r)
-			why = cmp.Or(err, why)
+		reason := errors.New("its replica could not be stored; see the controller log")
+		if !s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			err := backup.FinishDownload(tx, t, r)
+			reason = cmp.Or(err, reason)
 			return err
 		}) {
-			s.fail(ctx, t, why)
+			s.fail(ctx, t, reason)
 		}
 	default:
-		s.describe(ctx, t, r)
+		s.writeManifest(ctx, t, r)
 	}
 }
 
-// describe completes a backup by its description.
-func (s *Shipper) describe(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
+// writeManifest completes a backup by writing its manifest.
+func (s *Runner) writeManifest(ctx context.Context, t *model.Transfer, r wire.ShipReport) {
 	w := s.cfg.Engine.World()
-	if now, ok := w.Transfers.Get(t.Definition, t.ID); !ok || now.Phase != t.Phase {
-		return // it was aborted
+	if current, ok := w.Transfers.Get(t.Definition, t.ID); !ok || current.Phase != t.Phase {
+		return // the transfer was aborted
 	}
 	store, err := s.open(w, t.Remote)
 	if err == nil {
-		key, m := backup.Describe(w, t, r, time.Now())
+		key, m := backup.BuildManifest(w, t, r, time.Now())
 		var data []byte
 		if data, err = json.Marshal(m); err == nil {
 			err = shipping.RetryPolicy{MaxAttempts: 3, InitialDelay: time.Second, MaxDelay: time.Second}.Do(ctx, func() error { return store.Put(ctx, key, data) })
 		}
 	}
 	if err == nil {
-		err = quick().Do(ctx, func() error { return store.Delete(ctx, backup.Claim(t)) })
+		err = quickRetry().Do(ctx, func() error { return store.Delete(ctx, backup.ClaimKey(t)) })
 	}
 	if err != nil {
-		if err = s.later(w, t, err); !errors.Is(err, errNotYet) {
-			s.fail(ctx, t, fmt.Errorf("write its description: %w", err))
+		if err = s.deferIfTemporary(w, t, err); !errors.Is(err, errRetryLater) {
+			s.fail(ctx, t, fmt.Errorf("cannot write the manifest: %w", err))
 		}
 		return
 	}
@@ -269,7 +271,7 @@ func (s *Shipper) describe(ctx context.Context, t *model.Transfer, r wire.ShipRe
 	for _, v := range r.Volumes {
 		bytes += v.Bytes
 	}
-	if s.with(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Stored(tx, t, bytes); return nil }) {
-		s.retain(ctx, t)
+	if s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.FinishUpload(tx, t, bytes); return nil }) {
+		s.applyRetention(ctx, t)
 	}
 }

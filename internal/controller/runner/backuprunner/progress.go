@@ -7,21 +7,21 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// rateWindow is the time over which rates are averaged: parts arrive in bursts.
+// rateWindow is the period over which rates are averaged, because parts arrive in bursts.
 const rateWindow = time.Minute
 
-// sample is how far a transfer was at a moment, in KiB.
+// sample is the progress of a transfer at one point in time, in KiB.
 type sample struct {
-	at                 time.Time
-	total, read, moved int64
+	at                       time.Time
+	total, read, transferred int64
 }
 
-// history has the samples of one transfer over the last rateWindow.
+// history holds the samples of one transfer from the last rateWindow.
 type history []sample
 
 func (h history) add(at time.Time, r link.ShipReport) history {
 	if len(h) > 0 && r.ReadKiB < h[len(h)-1].read {
-		h = nil // the satellite was restarted, and counts anew
+		h = nil // the satellite restarted and reset its counters
 	}
 	for len(h) > 1 && at.Sub(h[1].at) >= rateWindow {
 		h = h[1:]
@@ -36,7 +36,7 @@ func (h history) progress() (p v1.BackupProgress) {
 	}
 	ms := last.at.Sub(first.at).Milliseconds()
 	if ms > 0 {
-		p.RateKiB = max(last.moved-first.moved, 0) * 1000 / ms
+		p.RateKiB = max(last.transferred-first.transferred, 0) * 1000 / ms
 	}
 	if read := last.read - first.read; read > 0 {
 		p.RemainingMS = max(last.total-last.read, 0) * ms / read
@@ -44,8 +44,8 @@ func (h history) progress() (p v1.BackupProgress) {
 	return p
 }
 
-// Progress is how far transfers are, by their ids.
-func (s *Shipper) Progress() map[string]v1.BackupProgress {
+// Progress returns the progress of all transfers by ID.
+func (s *Runner) Progress() map[string]v1.BackupProgress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := map[string]v1.BackupProgress{}

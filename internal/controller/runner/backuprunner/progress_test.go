@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// TestProgress: rate and remaining time follow the last minute, not a fast beginning.
+// TestProgress checks that the rate and the remaining time reflect the last minute, not a fast start.
 func TestProgress(t *testing.T) {
 	var h history
 	h = h.add(time.Unix(0, 0), link.ShipReport{TotalKiB: 100_000})
@@ -19,6 +19,6 @@ func TestProgress(t *testing.T) {
 		t.Errorf("progress = %+v, want %+v", got, want)
 	}
 	if got := h.add(time.Unix(101, 0), link.ShipReport{}).progress(); got != (v1.BackupProgress{}) {
-		t.Errorf("after a restart of the satellite: %+v", got)
+		t.Errorf("progress after a satellite restart = %+v, want zero", got)
 	}
 }

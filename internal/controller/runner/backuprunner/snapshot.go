@@ -9,16 +9,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// withSnapshot stores a change that orders a snapshot, takes the snapshot, and stores what follows.
-func (s *Shipper) withSnapshot(ctx context.Context, actor string, order func(*model.Tx, *routes.Request) error) error {
+// withSnapshot commits a transaction that requests a snapshot, takes the snapshot, and then commits the
+// request's follow-up transaction.
+func (s *Runner) withSnapshot(ctx context.Context, actor string, request func(*model.Tx, *routes.Request) error) error {
 	var r routes.Request
 	ctx = context.WithoutCancel(ctx)
-	_, err := s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { r = routes.Request{}; return order(tx, &r) })
+	_, err := s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { r = routes.Request{}; return request(tx, &r) })
 	if err != nil && !engine.MayBeStored(err) {
 		return err
 	}
 	if err == nil {
-		r.Taken, err = s.cfg.Snapshots.Take(ctx, r.TakeSnapshots)
+		r.SnapshotResult, err = s.cfg.Snapshots.Take(ctx, r.TakeSnapshots)
 	}
 	if err == nil {
 		_, err = s.cfg.Engine.Do(ctx, actor, func(tx *model.Tx) error { _, err := r.Then(tx, &r); return err })
@@ -29,13 +30,13 @@ func (s *Shipper) withSnapshot(ctx context.Context, actor string, order func(*mo
 	return err
 }
 
-// replace has a resource give way to the backup that a forced restore has fetched.
-func (s *Shipper) replace(ctx context.Context, t *model.Transfer) {
-	if now, ok := s.cfg.Engine.World().Transfers.Get(t.Definition, t.ID); !ok || now.Phase != t.Phase {
-		return // the look before has done it
+// replace replaces a resource with the backup that a forced restore has fetched.
+func (s *Runner) replace(ctx context.Context, t *model.Transfer) {
+	if current, ok := s.cfg.Engine.World().Transfers.Get(t.Definition, t.ID); !ok || current.Phase != t.Phase {
+		return // an earlier poll already did this
 	}
-	order := func(tx *model.Tx, r *routes.Request) error { return backup.Replace(tx, t, r) }
-	if err := s.withSnapshot(ctx, "backup", order); err != nil && !engine.MayBeStored(err) {
+	request := func(tx *model.Tx, r *routes.Request) error { return backup.Replace(tx, t, r) }
+	if err := s.withSnapshot(ctx, "backup", request); err != nil && !engine.MayBeStored(err) {
 		s.fail(ctx, t, err)
 	}
 }

@@ -17,26 +17,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// checkLimit bounds how long a node may take for a check.
-const checkLimit = 15 * time.Second
+// checkTimeout limits how long a node may take to run a check.
+const checkTimeout = 15 * time.Second
 
-// ask puts the same checks to nodes at once. Nodes that do not answer are left out.
-func (k *Keeper) ask(ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck) map[string]wire.ServicesResponse {
-	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+// runChecks sends the same checks to several nodes in parallel. Nodes that do not respond are omitted from
+// the result.
+func (g *Runner) runChecks(ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck) map[string]wire.ServicesResponse {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	out := map[string]wire.ServicesResponse{}
 	for _, name := range nodes {
-		peer, online := k.cfg.Peer(name)
+		peer, online := g.cfg.Peer(name)
 		if !online {
 			continue
 		}
 		wg.Go(func() {
-			if answer, err := peer.Services(ctx, wire.ServicesRequest{Fence: k.cfg.Fence(), Checks: checks}); err == nil {
+			if resp, err := peer.Services(ctx, wire.ServicesRequest{Fence: g.cfg.Fence(), Checks: checks}); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				out[name] = answer
+				out[name] = resp
 			}
 		})
 	}
@@ -44,43 +45,43 @@ func (k *Keeper) ask(ctx context.Context, nodes []string, checks map[string]wire
 	return out
 }
 
-// Check asks the nodes about a change of a target before it is stored; next is the state with the change.
-// It refuses an address that a host has, a target that no node could serve, and the deletion of a
-// target with connected clients.
-func (k *Keeper) Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error {
+// Check validates a change to a target on the nodes before it is committed; next is the state with the change
+// applied. It rejects an address that is already in use, a target that no node can serve, and the deletion of
+// a target with connected clients.
+func (g *Runner) Check(ctx context.Context, next *model.World, kind model.TargetKind, id string) error {
 	t, ok := next.Targets.Get(string(kind), id)
 	if !ok || t.Stopped {
 		return nil
 	}
-	check := wire.ServiceCheck{Entries: gatewayconf.Entries(t), Probe: k.newAddresses(t)}
+	check := wire.ServiceCheck{Entries: gatewayconf.Entries(t), Probe: g.newAddresses(t)}
 	nodes := gateway.Show(next, t).Status.Nodes
-	answers := k.ask(ctx, nodes, map[string]wire.ServiceCheck{id: check})
-	var lacks []string
+	responses := g.runChecks(ctx, nodes, map[string]wire.ServiceCheck{id: check})
+	var missing []string
 	for _, name := range nodes {
-		switch found := answers[name].Findings[id]; {
+		switch found := responses[name].Findings[id]; {
 		case t.Deleting != nil && len(found.Clients) > 0:
-			return apierror.New(v1.FailInUse, "The %s is in use.", gateway.Inline(kind, id)).
+			return apierror.New(v1.FailInUse, "The %s is in use.", gateway.DisplayName(kind, id)).
 				Because("clients are connected from %s", strings.Join(found.Clients, ", ")).
-				Fix("Disconnect the clients, or cut them off: stop the target first, or delete it with --disconnect (?force=true).")
+				Fix("Disconnect the clients first. To disconnect them forcibly, stop the target or delete it with --disconnect (?force=true).")
 		case len(found.InUse) > 0:
 			return apierror.New(v1.FailInvalidRequest, "The service address %s is in use.", found.InUse[0]).
-				Because("node '%s' gets an answer from a host with this address", name).Fix("Give an address that no host has.")
+				Because("node '%s' received a reply from a host with this address", name).Fix("Specify an unused address.")
 		case found.Missing != "":
-			lacks = append(lacks, "on node '"+name+"': "+found.Missing)
+			missing = append(missing, "on node '"+name+"': "+found.Missing)
 		}
 	}
-	if t.Deleting != nil || len(lacks) == 0 || len(lacks) < len(answers) {
+	if t.Deleting != nil || len(missing) == 0 || len(missing) < len(responses) {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidRequest, "No node can serve the %s.", gateway.Inline(kind, id)).
-		Because("%s", strings.Join(lacks, "; ")).Fix("Mend the cause and repeat the command; nothing was changed.")
+	return apierror.New(v1.FailInvalidRequest, "No node can serve the %s.", gateway.DisplayName(kind, id)).
+		Because("%s", strings.Join(missing, "; ")).Fix("Fix the problem and run the command again; nothing was changed.")
 }
 
-// newAddresses are the IP addresses of a changed target that it does not hold yet.
-func (k *Keeper) newAddresses(t *model.Target) (out []string) {
+// newAddresses returns the IP addresses of a changed target that it does not hold yet.
+func (g *Runner) newAddresses(t *model.Target) (out []string) {
 	var held []string
-	w := k.cfg.Engine.World()
-	if old, err := gateway.Find(w, t.Kind, t.ID); err == nil && (!old.Stopped || gateway.Active(w, old.Target) != "") {
+	w := g.cfg.Engine.World()
+	if old, err := gateway.Find(w, t.Kind, t.ID); err == nil && (!old.Stopped || gateway.ActiveNode(w, old.Target) != "") {
 		held = old.Addresses
 	}
 	for _, cidr := range t.Addresses {
@@ -92,8 +93,8 @@ func (k *Keeper) newAddresses(t *model.Target) (out []string) {
 	return out
 }
 
-// Health tells of every node with a satellite which kinds of targets it could serve.
-func (k *Keeper) Health(ctx context.Context) []v1.GatewayHealth {
+// Health reports, for every node with a satellite, which kinds of targets it can serve.
+func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 	checks := map[string]wire.ServiceCheck{}
 	for server, t := range map[string]model.Target{"iscsi": {Kind: model.TargetISCSI}, "nvme-of": {Kind: model.TargetNVMe},
 		"nfs": {Kind: model.TargetNFS}, "nfs-ganesha": {Kind: model.TargetNFS, Implementation: gatewayconf.Ganesha}} {
@@ -101,27 +102,28 @@ func (k *Keeper) Health(ctx context.Context) []v1.GatewayHealth {
 		checks[server] = wire.ServiceCheck{Entries: gatewayconf.Entries(&t)}
 	}
 	var nodes []string
-	for n := range k.cfg.Engine.World().Nodes.All {
+	for n := range g.cfg.Engine.World().Nodes.All {
 		if n.Type.HasSatellite() && !n.Type.Special() {
 			nodes = append(nodes, n.Name)
 		}
 	}
-	answers, out := k.ask(ctx, nodes, checks), []v1.GatewayHealth{}
+	responses, out := g.runChecks(ctx, nodes, checks), []v1.GatewayHealth{}
 	for _, name := range nodes {
 		for _, server := range slices.Sorted(maps.Keys(checks)) {
-			found, answered := answers[name].Findings[server]
-			if !answered {
-				found.Missing = "the satellite does not answer; see 'node list'"
+			found, responded := responses[name].Findings[server]
+			if !responded {
+				found.Missing = "the satellite does not respond; see 'node list'"
 			}
-			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: cmp.Or(found.Missing, k.lacksDRBD(name))})
+			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: cmp.Or(found.Missing, g.drbdUnsupportedReason(name))})
 		}
 	}
 	return out
 }
 
-// lacksDRBD says why a node cannot replicate, which every target needs; empty where it can.
-func (k *Keeper) lacksDRBD(node string) string {
-	st, ok := k.cfg.Engine.World().NodeStatus.Get(node)
+// drbdUnsupportedReason returns the reason why a node cannot use DRBD, which every target requires, or "" if
+// it can.
+func (g *Runner) drbdUnsupportedReason(node string) string {
+	st, ok := g.cfg.Engine.World().NodeStatus.Get(node)
 	if !ok || st.Host == nil {
 		return ""
 	}

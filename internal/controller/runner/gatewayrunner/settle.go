@@ -12,69 +12,69 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// settleEvery is how often a waiting call looks.
-const settleEvery = 100 * time.Millisecond
+// settleInterval is how often Settle checks the state of the target.
+const settleInterval = 100 * time.Millisecond
 
-// Settle waits until a target is as it shall be: served on a node, on none where it is
-// stopped, or gone. The error says what is in the way.
-func (k *Keeper) Settle(ctx context.Context, kind model.TargetKind, id string) error {
-	tick := time.NewTicker(settleEvery)
+// Settle waits until a target is in its desired state: served by a node, stopped on all nodes, or deleted.
+// The error explains what prevents this.
+func (g *Runner) Settle(ctx context.Context, kind model.TargetKind, id string) error {
+	tick := time.NewTicker(settleInterval)
 	defer tick.Stop()
 	for {
-		w := k.cfg.Engine.World()
-		t, there := w.Targets.Get(string(kind), id)
-		if !there || k.asWanted(w, t) {
+		w := g.cfg.Engine.World()
+		t, exists := w.Targets.Get(string(kind), id)
+		if !exists || g.isInDesiredState(w, t) {
 			return nil
 		}
-		if t.ShouldRun() && k.refusedByAll(w, t) {
-			return k.unsettled(t, "no node can serve it")
+		if t.ShouldRun() && g.isRejectedByAll(w, t) {
+			return g.unsettledError(t, "no node can serve it")
 		}
 		select {
 		case <-ctx.Done():
-			return k.unsettled(t, "it took too long")
+			return g.unsettledError(t, "the operation timed out")
 		case <-tick.C:
 		}
 	}
 }
 
-func (k *Keeper) asWanted(w *model.World, t *model.Target) bool {
+func (g *Runner) isInDesiredState(w *model.World, t *model.Target) bool {
 	switch {
 	case t.Deleting != nil:
 		return false
 	case t.Stopped:
-		return k.released(w, t)
+		return g.isReleased(w, t)
 	case slices.ContainsFunc(t.Volumes, func(v model.TargetVolume) bool { return !v.Ready }):
-		return false // nobody serves it yet
+		return false // not served yet
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.serving(w, t) != ""
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.servingNode(w, t) != ""
 }
 
-func (k *Keeper) unsettled(t *model.Target, why string) error {
-	what := "is not served"
+func (g *Runner) unsettledError(t *model.Target, cause string) error {
+	state := "is not being served"
 	switch {
 	case t.Deleting != nil:
-		what = "is not gone yet"
+		state = "has not been deleted yet"
 	case t.Stopped:
-		what = "has not stopped yet"
+		state = "has not stopped yet"
 	}
-	if on := gateway.Active(k.cfg.Engine.World(), t); on != "" && !t.ShouldRun() {
-		why += "; node '" + on + "' still uses its resource, and the log of that satellite says which service does not stop"
+	if activeNode := gateway.ActiveNode(g.cfg.Engine.World(), t); activeNode != "" && !t.ShouldRun() {
+		cause += "; node '" + activeNode + "' still uses its resource; the satellite log on that node shows which service does not stop"
 	}
-	problems := k.Problems(t)
-	for _, n := range nodesOf(problems) {
-		why += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")
+	problems := g.Problems(t)
+	for _, n := range sortedNodes(problems) {
+		cause += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")
 	}
-	return apierror.New(v1.FailUnknownError, "The %s %s.", gateway.Inline(t.Kind, t.ID), what).Because("%s", why).
-		Fix("Mend the cause; the nodes go on trying.").WithStatus(500)
+	return apierror.New(v1.FailUnknownError, "The %s %s.", gateway.DisplayName(t.Kind, t.ID), state).Because("%s", cause).
+		Fix("Fix the problem; the nodes keep retrying.").WithStatus(500)
 }
 
-// GiveUp deletes a target that has come to nothing, with its resource.
-func (k *Keeper) GiveUp(ctx context.Context, kind model.TargetKind, id string) error {
-	_, err := k.cfg.Engine.Do(ctx, "gateway", func(tx *model.Tx) error {
+// Discard deletes a target that could not be created, together with its resource.
+func (g *Runner) Discard(ctx context.Context, kind model.TargetKind, id string) error {
+	_, err := g.cfg.Engine.Do(ctx, "gateway", func(tx *model.Tx) error {
 		if t, ok := tx.Targets.Get(string(kind), id); ok {
-			gateway.Abandon(tx, t)
+			gateway.MarkDeleting(tx, t)
 		}
 		return nil
 	})

@@ -7,13 +7,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Abort ends an operation that has ordered a group of snapshots and cannot continue. It deletes
-// the snapshots that are not complete, and runs undo, which may be nil. If the database is
-// unavailable, Run retries until the abort is stored.
+// Abort ends an operation that requested a group of snapshots and cannot continue. It deletes the incomplete
+// snapshots and runs undo, which may be nil. If the database is unavailable, Run retries until the abort is
+// stored.
 //
-// Abort is safe after a write with an unknown outcome: a transaction is stored only on the
-// database's current revision, so it sees whether that write was applied. undo must therefore
-// decide by the state whether anything is left to undo.
+// Abort is safe after a write with an unknown outcome: a transaction is stored only on the database's current
+// revision, so it sees whether that write was applied. undo must therefore inspect the state to decide
+// whether anything is left to undo.
 func (t *Taker) Abort(ctx context.Context, group string, undo func(*model.Tx) error) {
 	t.storeAbort(context.WithoutCancel(ctx), func(tx *model.Tx) error {
 		for _, s := range snapshotting.InGroup(tx.World, group) {

@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	// dueEvery is how often the controller looks for automatic snapshots that are due.
-	dueEvery = 5 * time.Second
-	// againAfter is how long it waits after one that could not be taken.
-	againAfter = time.Minute
+	// checkInterval is how often the controller checks for automatic snapshots that are due.
+	checkInterval = 5 * time.Second
+	// retryDelay is how long the controller waits after an automatic snapshot has failed.
+	retryDelay = time.Minute
 )
 
-// Run takes automatic snapshots until the context ends: one after the other, so that many
-// resources do not hold each other's writes back.
+// Run takes automatic snapshots until ctx is canceled. It takes them one at a time, so that resources do not
+// prolong each other's I/O suspension.
 func (t *Taker) Run(ctx context.Context) {
-	tick := time.NewTicker(dueEvery)
+	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
 	failed := map[string]time.Time{}
 	for {
@@ -31,23 +31,23 @@ func (t *Taker) Run(ctx context.Context) {
 		}
 		t.retryAborts(ctx)
 		for _, name := range snapshot.Due(t.cfg.Engine.World(), time.Now()) {
-			if time.Since(failed[name]) < againAfter || ctx.Err() != nil {
+			if time.Since(failed[name]) < retryDelay || ctx.Err() != nil {
 				continue
 			}
 			delete(failed, name)
-			if err := t.automatic(ctx, name); err != nil && ctx.Err() == nil {
+			if err := t.takeAutomatic(ctx, name); err != nil && ctx.Err() == nil {
 				failed[name] = time.Now()
-				t.missed(ctx, name, err)
+				t.recordMissed(ctx, name, err)
 			}
 		}
 	}
 }
 
-func (t *Taker) automatic(ctx context.Context, name string) error {
+func (t *Taker) takeAutomatic(ctx context.Context, name string) error {
 	group := ""
 	_, err := t.cfg.Engine.Do(context.WithoutCancel(ctx), "automatic snapshot", func(tx *model.Tx) error {
 		group = tx.NewUUID()
-		return snapshot.Automatic(tx, name, group)
+		return snapshot.RequestAutomatic(tx, name, group)
 	})
 	if err == nil {
 		_, err = t.Take(ctx, group)
@@ -59,21 +59,21 @@ func (t *Taker) automatic(ctx context.Context, name string) error {
 		return err
 	}
 	var deleted []string
-	_, err = t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error { deleted = snapshot.Taken(tx, name); return nil })
+	_, err = t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error { deleted = snapshot.RecordTaken(tx, name); return nil })
 	if len(deleted) > 0 {
-		t.cfg.Log.Info("automatic snapshots have expired", "res", name, "snapshots", deleted)
+		t.cfg.Log.Info("deleted expired automatic snapshots", "res", name, "snapshots", deleted)
 	}
 	return err
 }
 
-// missed writes down why an automatic snapshot was not taken, where users see it.
-func (t *Taker) missed(ctx context.Context, name string, err error) {
-	t.cfg.Log.Warn("an automatic snapshot was not taken", "res", name, "err", err)
-	why := err.Error()
+// recordMissed stores the reason why an automatic snapshot failed, so that users can see it.
+func (t *Taker) recordMissed(ctx context.Context, name string, err error) {
+	t.cfg.Log.Warn("automatic snapshot failed", "res", name, "err", err)
+	reason := err.Error()
 	if f, ok := apierror.As(err); ok {
-		why = strings.TrimSuffix(f.Message, ".") + ": " + f.Cause
+		reason = strings.TrimSuffix(f.Message, ".") + ": " + f.Cause
 	}
-	if _, err := t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error { snapshot.Missed(tx, name, why); return nil }); err != nil && ctx.Err() == nil {
-		t.cfg.Log.Error("note that an automatic snapshot was not taken", "res", name, "err", err)
+	if _, err := t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error { snapshot.RecordMissed(tx, name, reason); return nil }); err != nil && ctx.Err() == nil {
+		t.cfg.Log.Error("cannot record the failure of an automatic snapshot", "res", name, "err", err)
 	}
 }

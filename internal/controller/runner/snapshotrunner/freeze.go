@@ -10,30 +10,30 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// keyFreeze is the property that turns the freezing of file systems off.
+// keyFreeze is the property that can disable file system freezing.
 const keyFreeze = "Snapshot/FreezeFileSystem"
 
-// freeze has the nodes that use the group's resources freeze their file systems; inUse has those nodes by
-// the resource's key. It returns the cause of a failure, after which the snapshot is still crash-consistent.
+// freeze freezes the file systems on the nodes that use the group's resources; inUse lists those nodes by
+// resource key. If freezing fails, it returns the cause, and the snapshot is still crash-consistent.
 func (t *Taker) freeze(ctx context.Context, group string, inUse map[string][]string) (cause string) {
 	w := t.cfg.Engine.World()
 	nodes := map[string][]string{}
 	for _, s := range snapshotting.InGroup(w, group) {
-		if !freezes(w, s.Definition) {
+		if !isFreezeEnabled(w, s.Definition) {
 			continue
 		}
 		for _, node := range inUse[model.Key(s.Definition)] {
 			nodes[node] = append(nodes[node], s.Definition)
 		}
 	}
-	_, err := t.phase(ctx, wire.SnapshotFreeze, group, nodes)
+	_, err := t.runPhase(ctx, wire.SnapshotFreeze, group, nodes)
 	if f, failed := apierror.As(err); failed {
 		return f.Cause
 	}
 	return ""
 }
 
-func freezes(w *model.World, resource string) bool {
+func isFreezeEnabled(w *model.World, resource string) bool {
 	d, ok := w.Definitions.Get(resource)
 	if !ok {
 		return false

@@ -16,9 +16,9 @@ import (
 
 var noon = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// cluster returns three nodes with one pool each, and the resource web with UpToDate replicas on n1 and n2.
+// newWorld returns three nodes with one pool each, and the resource web with UpToDate replicas on n1 and n2.
 // Its group has a place count of two.
-func cluster(change func(c *tx)) *model.World {
+func newWorld(change func(c *tx)) *model.World {
 	c := &tx{model.NewWorld().Begin(model.Env{Now: noon})}
 	count := v1.FlexInt(2)
 	c.PutGroup(&model.Group{Name: "g", Filter: v1.AutoSelectFilter{PlaceCount: &count}})
@@ -215,7 +215,7 @@ func TestStatus(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := alerts.Status(cluster(tt.change))
+			got := alerts.Status(newWorld(tt.change))
 			tt.counts.Total = tt.counts.Healthy + tt.counts.Pending + tt.counts.Syncing + tt.counts.Degraded +
 				tt.counts.Unreachable + tt.counts.Unknown
 			if d := cmp.Diff(tt.counts, got.Resources); d != "" {
@@ -234,7 +234,7 @@ func TestStatus(t *testing.T) {
 
 // A cause that affects many resources raises a single alert, which counts them.
 func TestSameCauseIsOneAlert(t *testing.T) {
-	w := cluster(func(c *tx) {
+	w := newWorld(func(c *tx) {
 		d, _ := c.Definitions.Get("web")
 		for _, name := range strings.Fields("a b c") {
 			next := *d

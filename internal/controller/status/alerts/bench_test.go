@@ -11,7 +11,7 @@ import (
 
 // BenchmarkStatus evaluates 30,000 replicas, as happens on every change while the web UI is open.
 func BenchmarkStatus(b *testing.B) {
-	w := cluster(func(c *tx) {
+	w := newWorld(func(c *tx) {
 		r, _ := c.Resources.Get("web", "n1")
 		st, _ := c.ResourceStatus.Get("web", "n1")
 		for i := range 10_000 {

@@ -40,7 +40,7 @@ func allCombinations(c *tx) {
 // separately.
 func TestEvaluateMatchesIndividualResults(t *testing.T) {
 	for _, state := range []model.ConnState{model.ConnOnline, model.ConnOffline} {
-		w := cluster(func(c *tx) { allCombinations(c); c.state("n3", state) })
+		w := newWorld(func(c *tx) { allCombinations(c); c.state("n3", state) })
 		_, healths := alerts.Evaluate(w)
 		for d := range w.Definitions.All {
 			if want := alerts.HealthOf(w, d); !reflect.DeepEqual(healths[d], want) {

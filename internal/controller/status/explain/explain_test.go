@@ -133,7 +133,7 @@ var cases = map[string]func(tx *model.Tx){
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		putReplica(tx, "n2", model.Diskful, "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
 			r.Props["DrbdOptions/SkipDisk"] = "True"
-			st.DRBD.Warnings = []string{"The lower devices are not used (DrbdOptions/SkipDisk): data is read from and written to peers only."}
+			st.DRBD.Warnings = []string{"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers."}
 		})
 	},
 	"isolated": func(tx *model.Tx) {
@@ -141,12 +141,12 @@ var cases = map[string]func(tx *model.Tx){
 		putReplica(tx, "n2", model.Diskful, "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
 			r.Props["DrbdOptions/SkipDisk"] = "True"
 			r.DRBD.Membership.Isolated = []model.Isolation{{Node: "n1", Reason: model.IsolationOldData}}
-			st.DRBD.Warnings = []string{"The lower devices are not used (DrbdOptions/SkipDisk): data is read from and written to peers only."}
+			st.DRBD.Warnings = []string{"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers."}
 		})
 	},
 	"option-omitted": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
-			st.DRBD.Warnings = []string{"DRBD's net option tls is left out: it needs drbd-utils 9.26.0, the node has 9.22.0."}
+			st.DRBD.Warnings = []string{"DRBD's net option tls is omitted: it requires drbd-utils 9.26.0, but the node has 9.22.0."}
 		})
 		putReplica(tx, "n2", model.Diskful, "UpToDate", nil)
 	},

@@ -12,7 +12,7 @@ import (
 func TestOfflineCorrection(t *testing.T) {
 	for state, want := range map[model.ConnState]string{
 		model.ConnOffline:         "Start the satellite",
-		model.ConnVersionMismatch: "Upgrade the older",
+		model.ConnVersionMismatch: "whichever is older",
 		model.ConnOtherController: "Stop the other controller",
 		model.ConnHostname:        "Correct the node's address",
 		model.ConnAuthError:       "certificates",

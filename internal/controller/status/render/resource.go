@@ -184,7 +184,7 @@ func isLocked(w *model.World, r *model.Resource, vs model.VolumeStatus) bool {
 // state.
 func Pending(w *model.World, r *model.Resource) string {
 	if !w.Online(r.Node) {
-		return "node '" + r.Node + "' is offline: " + describe.OfflineReason(w, r.Node)
+		return "node '" + r.Node + "' is not online: " + describe.OfflineReason(w, r.Node)
 	}
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
 	if !ok || st.Fingerprint != desired.Resource(w, r).Fingerprint {

@@ -1,5 +1,5 @@
-// Package all knows the store back ends. A new one is a folder below internal/controller/store
-// that passes storetest, and a line here.
+// Package all opens any of the store backends. To add a backend, create a package under
+// internal/controller/store that passes storetest, and register it here.
 package all
 
 import (
@@ -22,35 +22,36 @@ import (
 // Opener opens a store when the controller is ready for it.
 type Opener func(context.Context) (store.Store, error)
 
-// SQLite keeps the state in a file and makes the file's directory where it is missing.
+// SQLite returns an Opener for an SQLite file. It creates the file's directory if necessary.
 func SQLite(path string, log *slog.Logger) Opener {
 	return func(ctx context.Context) (store.Store, error) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			return nil, fmt.Errorf("make the directory for the database: %w", err)
+			return nil, fmt.Errorf("cannot create the database directory: %w", err)
 		}
 		return dbadmin.OpenFile(ctx, path, log)
 	}
 }
 
-// Server keeps the state in a database server, which several controllers may share.
-func Server(from store.Source, log *slog.Logger) Opener {
+// Server returns an Opener for a database server, which several controllers may share.
+func Server(src store.Source, log *slog.Logger) Opener {
 	return func(ctx context.Context) (store.Store, error) {
 		switch {
-		case strings.HasPrefix(from.URL, etcd.Scheme):
-			return etcd.Open(ctx, from, log)
-		case strings.HasPrefix(from.URL, crd.Scheme):
-			return crd.Open(ctx, from, log)
+		case strings.HasPrefix(src.URL, etcd.Scheme):
+			return etcd.Open(ctx, src, log)
+		case strings.HasPrefix(src.URL, crd.Scheme):
+			return crd.Open(ctx, src, log)
 		}
-		return sqldb.Open(ctx, from, log)
+		return sqldb.Open(ctx, src, log)
 	}
 }
 
-// Members keeps the state in the controllers themselves, of which more than half must run.
-func Members(f embedded.Folder, log *slog.Logger) Opener {
-	return func(ctx context.Context) (store.Store, error) { return f.Open(ctx, log) }
+// Members returns an Opener for the etcd cluster embedded in the controllers, a majority of which must be
+// running.
+func Members(dir embedded.Dir, log *slog.Logger) Opener {
+	return func(ctx context.Context) (store.Store, error) { return dir.Open(ctx, log) }
 }
 
-// Memory keeps the state for as long as the process lives.
+// Memory returns an Opener for a store that lasts only as long as the process.
 func Memory() Opener {
 	return func(context.Context) (store.Store, error) { return mem.New(), nil }
 }

@@ -13,7 +13,7 @@ func (d *DB) Apply(ctx context.Context, l store.Lease, base uint64, changes []st
 	size, entries := 0, make([]entry, 0, len(changes))
 	for _, c := range changes {
 		if err := store.CheckChange(c); err != nil {
-			return 0, fmt.Errorf("write to database: %w", err)
+			return 0, fmt.Errorf("cannot write to the database: %w", err)
 		}
 		entries = append(entries, entry{c.Kind, c.Key, base + 1, c.Data})
 		size += entries[len(entries)-1].size()
@@ -22,7 +22,7 @@ func (d *DB) Apply(ctx context.Context, l store.Lease, base uint64, changes []st
 		return 0, err
 	}
 	sealed := false
-	err := d.change(ctx, func(ctx context.Context, h *head) error {
+	err := d.updateHead(ctx, func(ctx context.Context, h *head) error {
 		if err := store.Lease(h.Lease).Fence(l); err != nil {
 			return err
 		}
@@ -39,37 +39,37 @@ func (d *DB) Apply(ctx context.Context, l store.Lease, base uint64, changes []st
 			return nil
 		}
 		p, err := d.seal(ctx, h.tail)
-		h.Pieces, h.tail = append(h.Pieces, p), nil
+		h.Segments, h.tail = append(h.Segments, p), nil
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
 	if sealed {
-		d.mergeLater(l)
+		d.mergeInBackground(l)
 	}
 	return base + 1, nil
 }
 
 // Load implements store.Store.
 func (d *DB) Load(ctx context.Context) (snap store.Snapshot, err error) {
-	err = d.persist(ctx, func(ctx context.Context) error {
+	err = d.retry(ctx, func(ctx context.Context) error {
 		h, err := d.readHead(ctx)
 		if err != nil {
 			return err
 		}
 		snap, err = d.content(ctx, h)
-		if !is(err, notFound) {
+		if !hasStatus(err, notFound) {
 			return err
 		}
-		now, readErr := d.readHead(ctx)
+		current, readErr := d.readHead(ctx)
 		if readErr != nil {
 			return readErr
 		}
-		if !slices.Equal(now.chunks(), h.chunks()) {
-			return errAgain // the chunk may have been merged and collected meanwhile
+		if !slices.Equal(current.chunks(), h.chunks()) {
+			return errRetry // the chunk may have been merged and garbage-collected
 		}
-		return d.damaged("a chunk is missing: " + err.Error())
+		return d.damagedError("a chunk is missing: " + err.Error())
 	})
-	return snap, d.fault(err)
+	return snap, d.translateError(err)
 }

@@ -17,27 +17,28 @@ import (
 )
 
 const (
-	// backupLabel has the time of the backup that a chunk is a part of, partsLabel the number of its parts.
+	// backupLabel holds the time of the backup to which a chunk belongs, and partsLabel the number of its
+	// parts.
 	backupLabel  = "holdfast.storage/database-backup"
 	partsLabel   = "holdfast.storage/parts"
 	backupLayout = "20060102-150405"
-	// partBytes stays below the API server's limit for an object, also in Base64.
+	// partBytes stays below the API server's object size limit even after base64 encoding.
 	partBytes = 700 << 10
 	// backupTimeout bounds each operation, because the controller's periodic tasks wait for it.
 	backupTimeout = time.Minute
 )
 
-// Backups stores database backups in Kubernetes, where they outlive the controller's pod. A backup is a
-// gzip stream, cut into chunks whose names sort in order. Backups implements dbcopy.Archive.
+// Backups stores database backups in Kubernetes, where they outlive the controller's pod. A backup is a gzip
+// stream, split into chunks whose names sort in order. Backups implements pitr.Archive.
 //
-// The chunks are not Secrets: whoever may create and read Secrets can get the token of any service
-// account in the namespace.
-type Backups struct{ api *api }
+// The chunks are not Secrets, because permission to create and read Secrets would allow obtaining the token
+// of any service account in the namespace.
+type Backups struct{ api *apiClient }
 
 // OpenBackups returns the archive in the namespace of the calling pod.
 func OpenBackups() (Backups, error) {
 	if os.Getenv("KUBERNETES_SERVICE_HOST") == "" {
-		return Backups{}, errors.New("the controller does not run in a Kubernetes pod; remove the setting")
+		return Backups{}, errors.New("the controller is not running in a Kubernetes pod; remove the setting")
 	}
 	a, err := connect(store.Source{URL: Scheme})
 	return Backups{a}, err
@@ -47,7 +48,7 @@ func OpenBackups() (Backups, error) {
 func (b Backups) parts(ctx context.Context) (map[string][]metadata, error) {
 	all, err := b.api.list(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the database backups: %w", err)
+		return nil, fmt.Errorf("cannot list the database backups: %w", err)
 	}
 	out := map[string][]metadata{}
 	for _, m := range all {
@@ -96,7 +97,7 @@ func (b Backups) Write(ctx context.Context, at time.Time, content func(io.Writer
 	for i, data := range parts {
 		name := fmt.Sprintf("backup-%s-%03d", stamp, i)
 		if _, err := b.api.write(ctx, http.MethodPost, name, object{Metadata: metadata{Labels: labels}, Data: data}); err != nil {
-			return "", fmt.Errorf("create the chunk %s: %w", name, err)
+			return "", fmt.Errorf("cannot create chunk %s: %w", name, err)
 		}
 	}
 	return backupLabel + "=" + stamp, nil
@@ -120,7 +121,7 @@ func (b Backups) removeIf(ctx context.Context, unwanted func(stamp string, parts
 		}
 		for _, p := range parts {
 			if err := b.api.remove(ctx, p.Name); err != nil {
-				return fmt.Errorf("delete the chunk %s: %w", p.Name, err)
+				return fmt.Errorf("cannot delete chunk %s: %w", p.Name, err)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-// backupContent joins the parts of all backups as the guide's kubectl command does.
+// backupContent concatenates the parts of all backups, as the kubectl command in the user guide does.
 func backupContent(s *fakeServer) ([]byte, error) {
 	var packed bytes.Buffer
 	for _, name := range slices.Sorted(maps.Keys(s.objects)) {
@@ -56,12 +56,12 @@ func TestBackups(t *testing.T) {
 	write(at)
 	wantListed(at)
 	if got, err := backupContent(server); err != nil || !bytes.Equal(got, export) {
-		t.Errorf("the parts do not give the export: %v", err)
+		t.Errorf("the joined parts differ from the export: %v", err)
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(server.objects)), db.isChunk) {
 		t.Error("the garbage collector would delete the backup")
 	}
 	if err := archive.Remove(t.Context(), at); err != nil || server.count() != before {
-		t.Errorf("%d objects are left, want %d: %v", server.count(), before, err)
+		t.Errorf("%d objects remain, want %d: %v", server.count(), before, err)
 	}
 }

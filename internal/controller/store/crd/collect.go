@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// collectEvery is the interval of the garbage collector.
-	collectEvery = time.Minute
+	// collectInterval is how often the garbage collector runs.
+	collectInterval = time.Minute
 	// gracePeriod is how long a chunk must have been unreferenced before it is deleted.
 	gracePeriod = 10 * time.Minute
 )
@@ -21,20 +21,21 @@ const (
 // chunkSuffix matches what seal appends to the name of the head.
 var chunkSuffix = regexp.MustCompile(`^-[a-z2-7]{26,}-[0-9]+$`)
 
-// orphan records when a chunk was first seen unreferenced, and by which version of the head.
+// orphan records when a chunk was first seen unreferenced, and the version of the head at that time.
 type orphan struct {
 	since   time.Time
 	version string
 }
 
-// isChunk reports whether an object is a chunk of this database, and not of another one in the namespace.
+// isChunk reports whether an object is a chunk of this database, as opposed to another database in the
+// namespace.
 func (d *DB) isChunk(name string) bool {
 	suffix, ok := strings.CutPrefix(name, d.name)
 	return ok && chunkSuffix.MatchString(suffix)
 }
 
 func (d *DB) runCollector(ctx context.Context) {
-	t := time.NewTicker(collectEvery)
+	t := time.NewTicker(collectInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -57,38 +58,39 @@ func (d *DB) collect(ctx context.Context, now time.Time) error {
 	}
 	d.maintenance.Lock()
 	defer d.maintenance.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, mergeLimit)
+	ctx, cancel := context.WithTimeout(ctx, mergeTimeout)
 	defer cancel()
-	// The list comes first, so that every listed chunk was written for this head or an older version.
+	// List the chunks before reading the head, so that every listed chunk was written for this head or an
+	// older version.
 	names, err := d.api.names(ctx)
 	if err != nil {
-		return fmt.Errorf("list the chunks: %w", err)
+		return fmt.Errorf("cannot list the chunks: %w", err)
 	}
 	h, err := d.readHead(ctx)
 	if err != nil {
-		return fmt.Errorf("read the head: %w", err)
+		return fmt.Errorf("cannot read the head: %w", err)
 	}
 	if store.Lease(h.Lease).Fence(*lease) != nil {
 		d.lease.CompareAndSwap(lease, nil)
-		return nil // the new leader collects
+		return nil // the new leader collects the garbage
 	}
 	expired := d.markOrphans(names, h, now)
 	if len(expired) == 0 {
 		return nil
 	}
-	if _, err := d.open(ctx, h.Pieces); err != nil {
-		return fmt.Errorf("verify the referenced chunks: %w", err)
+	if _, err := d.readSegments(ctx, h.Segments); err != nil {
+		return fmt.Errorf("cannot verify the referenced chunks: %w", err)
 	}
 	for _, name := range expired {
 		if err := d.api.remove(ctx, name); err != nil {
-			return fmt.Errorf("delete chunk %s: %w", name, err)
+			return fmt.Errorf("cannot delete chunk %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// markOrphans records the unreferenced chunks and returns those that may be deleted. A delayed write
-// can still reference a chunk until the head has a new version, however much time has passed.
+// markOrphans records the unreferenced chunks and returns the chunks that may be deleted. No matter how much
+// time has passed, a delayed write can still reference a chunk until the head has a new version.
 func (d *DB) markOrphans(names []string, h *head, now time.Time) (expired []string) {
 	referenced, orphans := h.chunks(), map[string]orphan{}
 	for _, name := range names {

@@ -1,13 +1,14 @@
-// Package crd keeps the controller's state in objects of Kubernetes, so that the controller can run
-// on any node. There are few, and each change writes one of them:
+// Package crd stores the controller's state in Kubernetes custom resources, so that the controller can run on
+// any node. It uses few objects, and most changes write only one:
 //
-//   - the head has the revision, the lease, the last changes, and the names of the pieces;
-//   - a piece has earlier changes, in as many chunks as fit into the API server's limits. Eight
-//     pieces are merged into one from time to time.
+//   - The head holds the revision, the lease, the most recent changes, and the list of segments.
+//   - A segment holds earlier changes, split into chunks that fit the API server's size limit. Eight segments
+//     are periodically merged into one.
 //
-// Invariant: only the head says what is valid. It is written with the version that was read, so
-// that of two writers one is refused; a chunk that it does not name means nothing. Only the garbage
-// collector (collect.go) deletes its chunks. This package must not know what the records mean.
+// Invariants: the head alone determines what is committed. It is written with the resource version that was
+// read, so that only one of two concurrent writers succeeds. A chunk that the head does not reference has no
+// effect. Only the garbage collector (collect.go) deletes the database's chunks. This package must not
+// interpret the records.
 package crd
 
 import (
@@ -23,78 +24,79 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// Scheme begins the URLs that are meant for this package: k8s alone is the cluster that the
-// controller runs in, and k8s:http://127.0.0.1:8001 what 'kubectl proxy' gives.
+// Scheme is the prefix of the URLs that this package handles. "k8s" alone means the cluster in which the
+// controller runs; "k8s:http://127.0.0.1:8001" connects through 'kubectl proxy'.
 const Scheme = "k8s"
 
 // DB is a database in Kubernetes. It is safe for concurrent use.
 type DB struct {
-	api  *api
+	api  *apiClient
 	name string
 	log  *slog.Logger
 
-	// mu is held while the head is written; head is as it was written or read last, nil if that is
-	// not known.
+	// mu is held while the head is written. head caches the last head that was written or read, and is nil if
+	// the current head is unknown.
 	mu   sync.Mutex
 	head *head
 
-	// lease is the lease that Lead returned last; nil if this process has never led.
+	// lease is the lease that Lead last returned, or nil if this process has never been the leader.
 	lease atomic.Pointer[store.Lease]
-	// maintenance keeps merges and the garbage collector apart, and guards orphans.
+	// maintenance prevents merges and the garbage collector from running concurrently, and guards orphans.
 	maintenance sync.Mutex
 	orphans     map[string]orphan
 	collecting  sync.WaitGroup
 
-	merging  sync.WaitGroup
-	end      context.CancelFunc
-	life     context.Context //nolint:containedctx // merging goes on between calls
-	busyLock sync.Mutex
-	busy     bool
+	merging      sync.WaitGroup
+	cancel       context.CancelFunc
+	bgCtx        context.Context //nolint:containedctx // merges continue in the background
+	mergeMu      sync.Mutex
+	mergeRunning bool
 }
 
 var _ store.Shared = (*DB)(nil)
 
-// Open reaches the API server and makes the kind of object and the head where they are missing.
-func Open(ctx context.Context, from store.Source, log *slog.Logger) (*DB, error) {
-	a, err := connect(from)
+// Open connects to the API server, and creates the CustomResourceDefinition and the head if they do not
+// exist.
+func Open(ctx context.Context, src store.Source, log *slog.Logger) (*DB, error) {
+	a, err := connect(src)
 	if err != nil {
 		return nil, err
 	}
-	return openAt(ctx, a, from.Prefix, log)
+	return openAt(ctx, a, src.Prefix, log)
 }
 
-func openAt(ctx context.Context, a *api, prefix string, log *slog.Logger) (*DB, error) {
+func openAt(ctx context.Context, a *apiClient, prefix string, log *slog.Logger) (*DB, error) {
 	d := &DB{api: a, name: strings.ToLower(strings.Trim(prefix, "/")) + "holdfast", log: log}
-	if err := d.persist(ctx, d.prepare); err != nil {
-		return nil, d.openFault(err)
+	if err := d.retry(ctx, d.prepare); err != nil {
+		return nil, d.openError(err)
 	}
-	d.life, d.end = context.WithCancel(context.Background())
-	d.collecting.Go(func() { d.runCollector(d.life) })
+	d.bgCtx, d.cancel = context.WithCancel(context.Background())
+	d.collecting.Go(func() { d.runCollector(d.bgCtx) })
 	return d, nil
 }
 
-// prepare makes what is missing.
+// prepare creates the CustomResourceDefinition and the head if they do not exist.
 func (d *DB) prepare(ctx context.Context) error {
 	_, err := d.readHead(ctx)
-	if !is(err, notFound) {
+	if !hasStatus(err, notFound) {
 		return err
 	}
-	// An empty head would turn the chunks of a database that has lost its head into garbage.
+	// If the database has lost its head, creating an empty head would turn its chunks into garbage.
 	names, err := d.api.names(ctx)
-	if err != nil && !is(err, notFound) {
+	if err != nil && !hasStatus(err, notFound) {
 		return err
 	}
 	if !slices.Contains(names, d.name) && slices.ContainsFunc(names, d.isChunk) {
-		return d.damaged("the object " + d.name + " is missing, but its chunks exist")
+		return d.damagedError("the object " + d.name + " is missing, but its chunks exist")
 	}
 	_, err = d.api.write(ctx, http.MethodPost, d.name, object{Head: (&head{Format: format}).text()})
-	if is(err, notFound) {
-		if err := d.api.define(ctx); err != nil && !is(err, conflict) {
-			return fmt.Errorf("define the kind of object for the database: %w", err)
+	if hasStatus(err, notFound) {
+		if err := d.api.createCRD(ctx); err != nil && !hasStatus(err, conflict) {
+			return fmt.Errorf("cannot create the CustomResourceDefinition for the database: %w", err)
 		}
-		return errAgain // it is not served at once
+		return errRetry // a new resource type is not served immediately
 	}
-	if is(err, conflict) {
+	if hasStatus(err, conflict) {
 		return nil
 	}
 	return err
@@ -102,7 +104,7 @@ func (d *DB) prepare(ctx context.Context) error {
 
 // Close implements store.Store.
 func (d *DB) Close() error {
-	d.end()
+	d.cancel()
 	d.merging.Wait()
 	d.collecting.Wait()
 	d.api.http.CloseIdleConnections()

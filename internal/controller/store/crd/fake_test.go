@@ -16,13 +16,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-// fakeServer has the semantics of the API server that the store relies on: unique names and
-// compare-and-swap by resource version.
+// fakeServer implements the API server semantics that the store relies on: unique names and compare-and-swap
+// by resource version.
 type fakeServer struct {
 	mu      sync.Mutex
 	objects map[string]object
 	version int
-	// truncate cuts off the response to the next PUT.
+	// truncate truncates the response to the next PUT.
 	truncate bool
 }
 
@@ -40,7 +40,7 @@ func (s *fakeServer) serve(method, name string, o object) (int, any) {
 	if method == http.MethodPost {
 		name = o.Metadata.Name
 	}
-	have, exists := s.objects[name]
+	stored, exists := s.objects[name]
 	switch {
 	case name == "":
 		var items []object
@@ -51,11 +51,11 @@ func (s *fakeServer) serve(method, name string, o object) (int, any) {
 	case !exists && method != http.MethodPost:
 		return notFound, nil
 	case method == http.MethodGet:
-		return http.StatusOK, have
+		return http.StatusOK, stored
 	case method == http.MethodDelete:
 		delete(s.objects, name)
 		return http.StatusOK, nil
-	case have.Metadata.Version != o.Metadata.Version:
+	case stored.Metadata.Version != o.Metadata.Version:
 		return conflict, nil
 	}
 	s.version++
@@ -64,7 +64,7 @@ func (s *fakeServer) serve(method, name string, o object) (int, any) {
 	return http.StatusOK, object{Metadata: o.Metadata}
 }
 
-// fakeTransport leads to a fakeServer through a fault injector.
+// fakeTransport sends requests to a fakeServer through a fault injector.
 type fakeTransport struct {
 	server *fakeServer
 	faults *storetest.Faults
@@ -99,7 +99,7 @@ func (f fakeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (s *fakeServer) connect(t *testing.T, f *storetest.Faults) (*DB, error) {
-	a := &api{base: "http://fake", namespace: "default", http: &http.Client{Transport: fakeTransport{s, f}}}
+	a := &apiClient{base: "http://fake", namespace: "default", http: &http.Client{Transport: fakeTransport{s, f}}}
 	return openAt(t.Context(), a, "", slog.New(slog.DiscardHandler))
 }
 

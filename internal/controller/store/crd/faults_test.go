@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-// sealingBatches returns batches that each fill a piece; the last two follow a merge.
+// sealingBatches returns batches that each fill a segment; the last two follow a merge.
 func sealingBatches() (batches [][]store.Change) {
 	padding := store.Change{Kind: "k", Key: "padding", Data: []byte(`"` + strings.Repeat("x", tailBytes) + `"`)}
-	for i := range together + 2 {
+	for i := range mergeFanIn + 2 {
 		batches = append(batches, []store.Change{padding, {Kind: "k", Key: fmt.Sprint(i), Data: []byte("1")}})
 	}
 	return batches
@@ -30,6 +30,9 @@ func TestStoreOnFakeServer(t *testing.T) {
 }
 
 func TestFaultAtEveryRequest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("injects a fault at every request, which takes several seconds")
+	}
 	storetest.Sweep{
 		Open: func(t *testing.T, f *storetest.Faults) (store.Shared, store.Shared) {
 			s := newFakeServer()
@@ -39,18 +42,19 @@ func TestFaultAtEveryRequest(t *testing.T) {
 		Background: func(st store.Shared) {
 			d := st.(*DB)
 			d.merging.Wait()
-			// Every pass is a grace period after the previous pass, so that only the other guards protect chunks.
+			// Age the orphans by a grace period on every pass, so that only the other safeguards protect the
+			// chunks.
 			for name, o := range d.orphans {
 				d.orphans[name] = orphan{since: o.since.Add(-gracePeriod), version: o.version}
 			}
-			_ = d.collect(d.life, time.Now()) // it may fail, but must do no harm
+			_ = d.collect(d.bgCtx, time.Now()) // may fail, but must do no harm
 		},
 		Wrap: synctest.Test,
 	}.Run(t)
 }
 
-// merged returns a database with the eight orphans of one merge, and a function that renews its lease.
-func merged(t *testing.T) (*fakeServer, *DB, func()) {
+// newMergedDB returns a database with the eight orphans of one merge, and a function that renews its lease.
+func newMergedDB(t *testing.T) (*fakeServer, *DB, func()) {
 	s := newFakeServer()
 	d := s.mustOpen(t, &storetest.Faults{})
 	renew := func() {
@@ -70,12 +74,12 @@ func merged(t *testing.T) (*fakeServer, *DB, func()) {
 
 func TestCollector(t *testing.T) {
 	for name, tc := range map[string]struct {
-		// event follows the first pass of the collector.
+		// event runs after the first pass of the collector.
 		event   func(s *fakeServer, d *DB, renew func())
 		wait    time.Duration
 		deleted int
 	}{
-		"after the grace period":  {func(_ *fakeServer, _ *DB, renew func()) { renew() }, gracePeriod, together},
+		"after the grace period":  {func(_ *fakeServer, _ *DB, renew func()) { renew() }, gracePeriod, mergeFanIn},
 		"within the grace period": {func(_ *fakeServer, _ *DB, renew func()) { renew() }, gracePeriod / 2, 0},
 		"the head is unchanged":   {func(*fakeServer, *DB, func()) {}, 2 * gracePeriod, 0},
 		"a referenced chunk is missing": {func(s *fakeServer, d *DB, renew func()) {
@@ -83,14 +87,14 @@ func TestCollector(t *testing.T) {
 			s.serve(http.MethodDelete, d.head.chunks()[0], object{})
 		}, 2 * gracePeriod, 0},
 		"the lease is lost": {func(_ *fakeServer, d *DB, _ func()) {
-			_ = d.Resign(d.life, *d.lease.Load())
+			_ = d.Resign(d.bgCtx, *d.lease.Load())
 		}, 2 * gracePeriod, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, d, renew := merged(t)
-				s.serve(http.MethodPost, "", object{Metadata: metadata{Name: "holdfast-holdfast"}}) // another head
-				time.Sleep(collectEvery)
+				s, d, renew := newMergedDB(t)
+				s.serve(http.MethodPost, "", object{Metadata: metadata{Name: "holdfast-holdfast"}}) // the head of another database
+				time.Sleep(collectInterval)
 				synctest.Wait()
 				tc.event(s, d, renew)
 				before := s.count()
@@ -105,7 +109,7 @@ func TestCollector(t *testing.T) {
 }
 
 func TestMissingObjectsAreReported(t *testing.T) {
-	s, d, _ := merged(t)
+	s, d, _ := newMergedDB(t)
 	delete(s.objects, d.head.chunks()[0])
 	if _, err := d.Load(t.Context()); err == nil || !strings.Contains(err.Error(), "damaged") {
 		t.Errorf("load without a chunk: %v", err)
@@ -117,7 +121,7 @@ func TestMissingObjectsAreReported(t *testing.T) {
 }
 
 func TestTruncatedResponseIsReadBack(t *testing.T) {
-	s, d, _ := merged(t)
+	s, d, _ := newMergedDB(t)
 	base := d.head.Revision
 	s.truncate = true
 	if rev, err := d.Apply(t.Context(), *d.lease.Load(), base, nil); err != nil || rev != base+1 {

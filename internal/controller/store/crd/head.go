@@ -18,29 +18,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// format is that of the objects that this program writes.
+// format is the version of the object format that this binary writes.
 const format = 1
 
 const (
-	// tailBytes is how much the head may have of the last changes: it is written with each one.
+	// tailBytes limits the size of the recent changes in the head, which is rewritten with every change.
 	tailBytes = 64 << 10
-	// chunkBytes is what fits into an object: requests have 1.5 MiB at most, and text takes a third
-	// more than bytes.
+	// chunkBytes is the amount of data per object. Requests are limited to 1.5 MiB, and base64 encoding adds
+	// a third.
 	chunkBytes = 700 << 10
 )
 
-// head is what is valid.
+// head is the root object, which determines the committed state.
 type head struct {
 	Format   int          `json:"format"`
 	Revision uint64       `json:"revision"`
-	Mark     string       `json:"mark,omitempty"` // of the last write
+	WriteID  string       `json:"mark,omitempty"` // identifies the last write
 	Lease    lease        `json:"lease"`
 	Notice   store.Notice `json:"notice"`
-	// Pieces have the changes before those of the tail, the oldest first.
-	Pieces []piece `json:"pieces,omitempty"`
-	Tail   []byte  `json:"tail,omitempty"`
+	// Segments hold the changes that precede the tail, oldest first.
+	Segments []segment `json:"pieces,omitempty"`
+	Tail     []byte    `json:"tail,omitempty"`
 
-	// version is the API server's, tail what Tail says.
+	// version is the resource version, and tail is the decoded form of Tail.
 	version string
 	tail    []entry
 }
@@ -51,14 +51,14 @@ type lease struct {
 	Until  time.Time `json:"until,omitzero"`
 }
 
-// piece is a number of changes.
-type piece struct {
-	// Chunks are the objects with its parts. Level tells how often it was merged.
+// segment is an immutable sequence of changes.
+type segment struct {
+	// Chunks names the objects that hold the segment's data. Level is the number of times it has been merged.
 	Chunks []string `json:"chunks"`
 	Level  int      `json:"level,omitempty"`
 }
 
-// entry is a record as one change has left it; without data it is deleted.
+// entry is the state of a record after a change. An entry without data is a deletion.
 type entry struct {
 	Kind, Key string
 	Rev       uint64
@@ -67,50 +67,50 @@ type entry struct {
 
 func (e entry) size() int { return len(e.Kind) + len(e.Key) + len(e.Data) + 16 }
 
-// clone is a head that can be changed.
+// clone returns a copy of h that can be modified.
 func (h *head) clone() *head {
 	next := *h
-	next.Pieces, next.tail = slices.Clone(h.Pieces), slices.Clip(h.tail)
+	next.Segments, next.tail = slices.Clone(h.Segments), slices.Clip(h.tail)
 	return &next
 }
 
 // chunks lists the objects that the head references.
 func (h *head) chunks() []string {
 	var names []string
-	for _, p := range h.Pieces {
+	for _, p := range h.Segments {
 		names = append(names, p.Chunks...)
 	}
 	return names
 }
 
 func (h *head) text() string {
-	text, _ := json.Marshal(h) // it has nothing that cannot be written
+	text, _ := json.Marshal(h) // cannot fail for this type
 	return string(text)
 }
 
 var (
-	packer, _   = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
-	unpacker, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(1<<30))
+	compressor, _   = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
+	decompressor, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(1<<30))
 )
 
 func pack(entries []entry) ([]byte, error) {
 	var text bytes.Buffer
 	if err := gob.NewEncoder(&text).Encode(entries); err != nil {
-		return nil, fmt.Errorf("encode changes: %w", err)
+		return nil, fmt.Errorf("cannot encode changes: %w", err)
 	}
-	return packer.EncodeAll(text.Bytes(), nil), nil
+	return compressor.EncodeAll(text.Bytes(), nil), nil
 }
 
 func unpack(data []byte) (out []entry, err error) {
 	if len(data) == 0 {
 		return nil, nil
 	}
-	text, err := unpacker.DecodeAll(data, nil)
+	text, err := decompressor.DecodeAll(data, nil)
 	if err == nil {
 		err = gob.NewDecoder(bytes.NewReader(text)).Decode(&out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read changes: %w", err)
+		return nil, fmt.Errorf("cannot decode changes: %w", err)
 	}
 	return out, nil
 }
@@ -122,17 +122,17 @@ func (d *DB) readHead(ctx context.Context) (*head, error) {
 	}
 	h := &head{version: o.Metadata.Version}
 	if err := json.NewDecoder(strings.NewReader(o.Head)).Decode(h); err != nil {
-		return nil, fmt.Errorf("read object %s: %w", d.name, err)
+		return nil, fmt.Errorf("cannot decode object %s: %w", d.name, err)
 	}
 	if h.Format != format {
 		return nil, apierror.New(v1.FailSQL, "The database in Kubernetes cannot be used by this version of Holdfast.").
-			Because("its format is %d; this program knows %d", h.Format, format).Fix("Start the newer version again.")
+			Because("its format is %d; this version supports %d", h.Format, format).Fix("Start the newer version again.")
 	}
 	h.tail, err = unpack(h.Tail)
 	return h, err
 }
 
-// writeHead replaces the version that h was made from.
+// writeHead writes h, provided that the stored head still has the version from which h was derived.
 func (d *DB) writeHead(ctx context.Context, h *head) (err error) {
 	if h.Tail, err = pack(h.tail); err != nil {
 		return err

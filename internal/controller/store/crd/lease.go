@@ -10,9 +10,9 @@ import (
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
 	var next store.Lease
-	err := d.change(ctx, func(_ context.Context, h *head) (err error) {
+	err := d.updateHead(ctx, func(_ context.Context, h *head) (err error) {
 		next, err = store.Lease(h.Lease).Next(holder, now, ttl)
-		h.Lease = stored(next)
+		h.Lease = storedLease(next)
 		return err
 	})
 	if err != nil {
@@ -22,16 +22,16 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 	return next, nil
 }
 
-func stored(l store.Lease) lease {
+func storedLease(l store.Lease) lease {
 	l.Until = l.Until.UTC()
 	return lease(l)
 }
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, l store.Lease) error {
-	return d.change(ctx, func(_ context.Context, h *head) error {
+	return d.updateHead(ctx, func(_ context.Context, h *head) error {
 		free, err := store.Lease(h.Lease).Resigned(l)
-		h.Lease = stored(free)
+		h.Lease = storedLease(free)
 		return err
 	})
 }
@@ -39,31 +39,31 @@ func (d *DB) Resign(ctx context.Context, l store.Lease) error {
 // Leader implements store.Shared.
 func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
 	var h *head
-	err := d.persist(ctx, func(ctx context.Context) (err error) { h, err = d.readHead(ctx); return err })
+	err := d.retry(ctx, func(ctx context.Context) (err error) { h, err = d.readHead(ctx); return err })
 	if err != nil {
-		return store.Lease{}, nil, d.fault(err)
+		return store.Lease{}, nil, d.translateError(err)
 	}
-	return store.Lease(h.Lease), h.Notice.Of(store.Lease(h.Lease)), nil
+	return store.Lease(h.Lease), h.Notice.For(store.Lease(h.Lease)), nil
 }
 
 // Announce implements store.Shared.
 func (d *DB) Announce(ctx context.Context, l store.Lease, notice []byte) error {
-	return d.change(ctx, func(_ context.Context, h *head) error {
+	return d.updateHead(ctx, func(_ context.Context, h *head) error {
 		h.Notice = store.Notice{Epoch: l.Epoch, Text: notice}
 		return store.Lease(h.Lease).Fence(l)
 	})
 }
 
 // Advance implements store.Shared.
-func (d *DB) Advance(ctx context.Context, l store.Lease, rev, epoch uint64) (next store.Lease, now uint64, err error) {
-	err = d.change(ctx, func(_ context.Context, h *head) error {
+func (d *DB) Advance(ctx context.Context, l store.Lease, rev, epoch uint64) (next store.Lease, nextRev uint64, err error) {
+	err = d.updateHead(ctx, func(_ context.Context, h *head) error {
 		if err := store.Lease(h.Lease).Fence(l); err != nil {
 			return err
 		}
-		next, now = store.Lease(h.Lease), max(h.Revision, rev)+1
+		next, nextRev = store.Lease(h.Lease), max(h.Revision, rev)+1
 		next.Epoch = max(next.Epoch, epoch) + 1
-		h.Lease, h.Revision = stored(next), now
+		h.Lease, h.Revision = storedLease(next), nextRev
 		return nil
 	})
-	return next, now, err
+	return next, nextRev, err
 }

@@ -16,14 +16,14 @@ import (
 
 var databases atomic.Int32
 
-// source is an empty database on a server.
+// source returns the address of a new, empty database on a server.
 func source(addr string) store.Source {
 	return store.Source{URL: Scheme + ":http://" + addr, Prefix: fmt.Sprintf("t%d-", databases.Add(1))}
 }
 
-func mustOpen(t testing.TB, from store.Source) *DB {
+func mustOpen(t testing.TB, src store.Source) *DB {
 	t.Helper()
-	d, err := Open(t.Context(), from, slog.New(slog.DiscardHandler))
+	d, err := Open(t.Context(), src, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,27 +34,27 @@ func mustOpen(t testing.TB, from store.Source) *DB {
 func TestStore(t *testing.T) {
 	s := dbserver.Kubernetes(t)
 	storetest.Run(t, func(t *testing.T) (store.Store, func() store.Store) {
-		from := source(s.Addr)
-		d := mustOpen(t, from)
-		return d, func() store.Store { _ = d.Close(); return mustOpen(t, from) }
+		src := source(s.Addr)
+		d := mustOpen(t, src)
+		return d, func() store.Store { _ = d.Close(); return mustOpen(t, src) }
 	})
-	var from store.Source
-	t.Run("trouble", dbserver.Trouble{
+	var src store.Source
+	t.Run("failures", dbserver.FailureSuite{
 		Server: s,
-		Open:   func(t *testing.T) store.Store { from = source(s.Addr); return mustOpen(t, from) },
-		Again: func(t *testing.T, addr string) store.Store {
-			return mustOpen(t, store.Source{URL: Scheme + ":http://" + addr, Prefix: from.Prefix})
+		Open:   func(t *testing.T) store.Store { src = source(s.Addr); return mustOpen(t, src) },
+		OpenAt: func(t *testing.T, addr string) store.Store {
+			return mustOpen(t, store.Source{URL: Scheme + ":http://" + addr, Prefix: src.Prefix})
 		},
-		Commit: func(request []byte) bool {
+		IsCommit: func(request []byte) bool {
 			return bytes.HasPrefix(request, []byte("PUT ")) && bytes.Contains(request, []byte(`\"revision\":1`))
 		},
 	}.Run)
-	t.Run("few objects", func(t *testing.T) { fewObjects(t, source(s.Addr)) })
+	t.Run("few objects", func(t *testing.T) { testFewObjects(t, source(s.Addr)) })
 }
 
-// fewObjects: after many changes there are few objects, and none that mean nothing.
-func fewObjects(t *testing.T, from store.Source) {
-	d := mustOpen(t, from)
+// testFewObjects checks that many changes leave only a few objects once the garbage has been collected.
+func testFewObjects(t *testing.T, src store.Source) {
+	d := mustOpen(t, src)
 	l, err := d.Lead(t.Context(), "a", time.Now(), time.Hour)
 	if err != nil {
 		t.Fatal(err)
@@ -66,9 +66,9 @@ func fewObjects(t *testing.T, from store.Source) {
 		}
 	}
 	_ = d.Close()
-	d = mustOpen(t, from)
-	for _, later := range []time.Duration{0, gracePeriod} {
-		now := time.Now().Add(2*time.Hour + later)
+	d = mustOpen(t, src)
+	for _, offset := range []time.Duration{0, gracePeriod} {
+		now := time.Now().Add(2*time.Hour + offset)
 		if _, err := d.Lead(t.Context(), "a", now, time.Hour); err != nil {
 			t.Fatal(err)
 		}
@@ -77,14 +77,14 @@ func fewObjects(t *testing.T, from store.Source) {
 		}
 	}
 	names, err := d.api.names(t.Context())
-	own := 0
+	count := 0
 	for _, n := range names {
 		if strings.HasPrefix(n, d.name) {
-			own++
+			count++
 		}
 	}
-	if err != nil || own > 3*together {
-		t.Errorf("%d objects, %v", own, err)
+	if err != nil || count > 3*mergeFanIn {
+		t.Errorf("%d objects, %v", count, err)
 	}
 	if snap, err := d.Load(t.Context()); err != nil || snap.Rev != 400 || len(snap.Records) != 10 {
 		t.Errorf("%d records at revision %d, %v", len(snap.Records), snap.Rev, err)

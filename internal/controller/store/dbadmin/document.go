@@ -19,26 +19,26 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Format and Version name the exported document.
+// Format and Version identify the format of an export document.
 const (
 	Format  = "holdfast-database"
 	Version = 1
 )
 
-// document is the exported form. It holds all secrets that the database holds.
+// document is an export of the database. It contains all of the database's secrets.
 type document struct {
 	Format     string    `json:"format"`
 	Version    int       `json:"version"`
 	Rev        uint64    `json:"rev"`
 	Epoch      uint64    `json:"lease_epoch"`
 	ExportedAt time.Time `json:"exported_at"`
-	// Bad is what could not be exported.
+	// Bad lists everything that could not be exported.
 	Bad     []Problem `json:"bad,omitempty"`
 	Records []record  `json:"records"`
 
-	// heldBack is why nodes got no orders by the definitions when they were exported.
-	heldBack string
-	// final tells that no controller has run since the export.
+	// safeModeReason is set if the controller was in safe mode when the database was exported.
+	safeModeReason string
+	// final means that no controller has run since the export.
 	final bool
 }
 
@@ -49,37 +49,37 @@ type record struct {
 	Data json.RawMessage `json:"data"`
 }
 
-// Export writes all readable records as one JSON document, and answers the report
-// of what it has read: a damaged database is exported as far as it goes.
+// Export writes all readable records as one JSON document and returns a report. A damaged database is
+// exported as far as possible.
 func Export(ctx context.Context, path string, w io.Writer) (Report, error) {
 	in, err := sqlite.Inspect(ctx, path)
 	if err != nil {
 		return Report{}, err
 	}
 	bad := problems(in.Bad)
-	for _, why := range append(in.Broken, in.Losses...) {
-		bad = append(bad, Problem{Why: why})
+	for _, reason := range append(in.Broken, in.Losses...) {
+		bad = append(bad, Problem{Reason: reason})
 	}
 	out := bufio.NewWriter(w)
 	err = write(out, in.Snapshot, in.Lease.Epoch, bad, time.Now().UTC())
 	if err = errors.Join(err, out.Flush()); err != nil {
-		return Report{}, fmt.Errorf("write export: %w", err)
+		return Report{}, fmt.Errorf("cannot write the export: %w", err)
 	}
-	return Report{Path: path, OK: len(bad) == 0, Rev: in.Rev, Records: len(in.Records), Unsolved: bad}, nil
+	return Report{Path: path, OK: len(bad) == 0, Rev: in.Rev, Records: len(in.Records), Unresolved: bad}, nil
 }
 
-// Write writes a state that comes from elsewhere as a document that Import takes. from is when it
-// was so.
-func Write(w io.Writer, state store.Snapshot, from time.Time) error {
+// Write writes a state from another source as a document that Import accepts. asOf is the time at which the
+// state was current.
+func Write(w io.Writer, state store.Snapshot, asOf time.Time) error {
 	out := bufio.NewWriter(w)
-	err := write(out, state, 0, nil, from.UTC())
+	err := write(out, state, 0, nil, asOf.UTC())
 	if err = errors.Join(err, out.Flush()); err != nil {
-		return fmt.Errorf("write export: %w", err)
+		return fmt.Errorf("cannot write the export: %w", err)
 	}
 	return nil
 }
 
-// write streams the document, so that data stays byte for byte what it is.
+// write streams the document by hand, so that record data is preserved byte for byte.
 func write(out *bufio.Writer, snap store.Snapshot, epoch uint64, bad []Problem, now time.Time) error {
 	head, err := json.Marshal(document{Format: Format, Version: Version, Rev: snap.Rev, Epoch: epoch, ExportedAt: now, Bad: bad, Records: []record{}})
 	if err != nil {
@@ -104,50 +104,50 @@ func write(out *bufio.Writer, snap store.Snapshot, epoch uint64, bad []Problem, 
 	return err
 }
 
-// Imported is what Import has done.
-type Imported struct {
+// ImportResult is the result of Import.
+type ImportResult struct {
 	Path    string `json:"path"`
 	Rev     uint64 `json:"rev"`
 	Records int    `json:"records"`
-	// Copy is the database as it was before, if it was not empty.
-	Copy string `json:"backup,omitempty"`
-	// HeldBack says why the controller will give no orders until somebody agrees.
-	HeldBack string `json:"safe_mode,omitempty"`
+	// Backup is the path of the backup of the previous database, unless that database was empty.
+	Backup string `json:"backup,omitempty"`
+	// SafeModeReason is set if the controller will start in safe mode.
+	SafeModeReason string `json:"safe_mode,omitempty"`
 }
 
-// Import puts the records of a document in place of those in the database. A
-// database with records is only replaced with force, after it has been copied.
-// The whole document is checked before anything is written.
-func Import(ctx context.Context, path string, r io.Reader, force bool) (Imported, error) {
+// Import replaces the records in the database with the records of a document. A database that is not empty is
+// replaced only if force is set, and is backed up first. The entire document is validated before anything is
+// written.
+func Import(ctx context.Context, path string, r io.Reader, force bool) (ImportResult, error) {
 	doc, err := parse(r)
 	if err != nil {
-		return Imported{}, err
+		return ImportResult{}, err
 	}
-	return File(path).put(ctx, doc, force)
+	return File(path).importDocument(ctx, doc, force)
 }
 
-func (f File) put(ctx context.Context, doc document, force bool) (Imported, error) {
+func (f File) importDocument(ctx context.Context, doc document, force bool) (ImportResult, error) {
 	path := string(f)
 	d, err := sqlite.Open(ctx, path, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return Imported{}, err
+		return ImportResult{}, err
 	}
 	out, err := replace(ctx, d, path, doc, force)
-	return out, closing(d, err)
+	return out, closeAfter(d, err)
 }
 
-func replace(ctx context.Context, d *sqlite.DB, path string, doc document, force bool) (Imported, error) {
-	out := Imported{Path: path, Records: len(doc.Records)}
+func replace(ctx context.Context, d *sqlite.DB, path string, doc document, force bool) (ImportResult, error) {
+	out := ImportResult{Path: path, Records: len(doc.Records)}
 	snap, err := d.Load(ctx)
 	if err != nil {
 		return out, err
 	}
 	if used := len(snap.Records) + len(snap.Bad); used > 0 {
 		if !force {
-			return out, notEmpty(path, snap, doc)
+			return out, notEmptyError(path, snap, doc)
 		}
-		if out.Copy, err = d.CopyTo(ctx, "before-import"); err != nil {
-			return out, fmt.Errorf("copy database before import: %w", err)
+		if out.Backup, err = d.CopyTo(ctx, "before-import"); err != nil {
+			return out, fmt.Errorf("cannot back up the database before the import: %w", err)
 		}
 	}
 	records := make([]store.Record, 0, len(doc.Records))
@@ -157,73 +157,74 @@ func replace(ctx context.Context, d *sqlite.DB, path string, doc document, force
 	if out.Rev, err = d.Replace(ctx, doc.Rev, doc.Epoch, records); err != nil {
 		return out, err
 	}
-	if out.HeldBack = outdated(snap, doc); out.HeldBack != "" {
-		err = d.HoldBack(ctx, out.HeldBack)
+	if out.SafeModeReason = staleReason(snap, doc); out.SafeModeReason != "" {
+		err = d.RequireConfirmation(ctx, out.SafeModeReason)
 	}
 	return out, err
 }
 
-func notEmpty(name string, snap store.Snapshot, doc document) error {
+func notEmptyError(name string, snap store.Snapshot, doc document) error {
 	return apierror.New(v1.FailInvalidDbExportFile, "The database %s is not empty.", name).
-		Because("It holds %d records at revision %d; %s.", len(snap.Records), snap.Rev, compare(snap.Records, doc)).
-		Fix("Use --force to replace them; the database is copied first.")
+		Because("It contains %d records at revision %d; %s.", len(snap.Records), snap.Rev, compare(snap.Records, doc)).
+		Fix("Use --force to replace them; the database is backed up first.")
 }
 
-// outdated says why nodes may have changed since a document was written; empty if the
-// database that it replaces knows of no change.
-func outdated(before store.Snapshot, doc document) string {
-	of := fmt.Sprintf("the definitions are those of an export of %s UTC, at revision %d", doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
+// staleReason explains why the nodes may have changed since a document was exported. It returns "" if the
+// database being replaced shows no later change.
+func staleReason(before store.Snapshot, doc document) string {
+	origin := fmt.Sprintf("the definitions come from an export of %s UTC, at revision %d", doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
 	switch {
 	case doc.final:
 	case before.Rev == 0:
-		return of + "; it is not known what was changed on the nodes since"
+		return origin + "; the nodes may have been changed since then"
 	case doc.Rev == before.Rev:
-		// What is put back over itself is a copy that nodes did not obey any more.
-		return of + ", which is what was there; nodes may have been changed by newer ones"
+		// Importing an export over the same revision suggests that the database was itself a stale copy that
+		// the nodes no longer followed.
+		return origin + ", the same revision as the replaced database; newer definitions may have changed the nodes"
 	case doc.Rev < before.Rev:
-		return fmt.Sprintf("%s, although revision %d was written: %s", of, before.Rev, compare(before.Records, doc))
+		return fmt.Sprintf("%s, but the database was at revision %d: %s", origin, before.Rev, compare(before.Records, doc))
 	}
-	return doc.heldBack
+	return doc.safeModeReason
 }
 
-// diary is the kind of records that every change writes, which tell nothing in a comparison.
-const diary = "journal"
+// kindJournal is the kind of the records that every change writes. Comparisons ignore them.
+const kindJournal = "journal"
 
-// compare says in what a document differs from the records of a database.
-func compare(have []store.Record, doc document) string {
-	in := make(map[[2]string]record, len(doc.Records))
+// compare describes how a document differs from the records of a database.
+func compare(stored []store.Record, doc document) string {
+	exported := make(map[[2]string]record, len(doc.Records))
 	for _, r := range doc.Records {
-		if r.Kind != diary {
-			in[[2]string{r.Kind, r.Key}] = r
+		if r.Kind != kindJournal {
+			exported[[2]string{r.Kind, r.Key}] = r
 		}
 	}
-	var lacks []string
-	other := 0
-	for _, r := range have {
-		if r.Kind == diary {
+	var missing []string
+	different := 0
+	for _, r := range stored {
+		if r.Kind == kindJournal {
 			continue
 		}
-		d, ok := in[[2]string{r.Kind, r.Key}]
+		d, ok := exported[[2]string{r.Kind, r.Key}]
 		if !ok {
-			lacks = append(lacks, fmt.Sprintf("%s %q", r.Kind, r.Key))
+			missing = append(missing, fmt.Sprintf("%s %q", r.Kind, r.Key))
 		} else if !bytes.Equal(d.Data, r.Data) {
-			other++
+			different++
 		}
-		delete(in, [2]string{r.Kind, r.Key})
+		delete(exported, [2]string{r.Kind, r.Key})
 	}
 	const shown = 10
-	names := strings.Join(lacks[:min(len(lacks), shown)], ", ")
-	if len(lacks) > shown {
+	names := strings.Join(missing[:min(len(missing), shown)], ", ")
+	if len(missing) > shown {
 		names += ", …"
 	}
 	if names != "" {
 		names = " (" + names + ")"
 	}
-	return fmt.Sprintf("records that the export lacks: %d%s; that it has in another version: %d; that the database lacks: %d",
-		len(lacks), names, other, len(in))
+	return fmt.Sprintf("records missing from the export: %d%s; different in the export: %d; missing from the database: %d",
+		len(missing), names, different, len(exported))
 }
 
-// Read reads the state that an exported document holds.
+// Read returns the state in an export document.
 func Read(r io.Reader) (store.Snapshot, error) {
 	doc, err := parse(r)
 	if err != nil {
@@ -236,48 +237,48 @@ func Read(r io.Reader) (store.Snapshot, error) {
 	return out, nil
 }
 
-// parse reads a document and refuses one that cannot be imported as a whole.
+// parse reads a document and rejects it unless all of it can be imported.
 func parse(r io.Reader) (document, error) {
 	var doc document
 	dec := json.NewDecoder(r)
 	if err := dec.Decode(&doc); err != nil {
-		return doc, refuse("it is not a complete JSON document: %v", err)
+		return doc, invalidExport("it is not a complete JSON document: %v", err)
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return doc, refuse("something follows after the document")
+		return doc, invalidExport("unexpected data follows the document")
 	}
 	if doc.Format != Format {
-		return doc, refuse("field format is %q, not %q", doc.Format, Format)
+		return doc, invalidExport("field format is %q, expected %q", doc.Format, Format)
 	}
 	if doc.Version < 1 || doc.Version > Version {
-		return doc, refuse("field version is %d; this program knows versions 1 to %d", doc.Version, Version)
+		return doc, invalidExport("field version is %d; this version supports 1 to %d", doc.Version, Version)
 	}
 	seen := make(map[[2]string]bool, len(doc.Records))
 	for i, r := range doc.Records {
-		at := [2]string{r.Kind, r.Key}
+		id := [2]string{r.Kind, r.Key}
 		err := store.CheckChange(store.Change{Kind: r.Kind, Key: r.Key, Data: r.Data})
 		switch {
 		case err != nil:
-			return doc, refuse("record %d: %v", i, err)
+			return doc, invalidExport("record %d: %v", i, err)
 		case r.Data == nil:
-			return doc, refuse("record %d (%s %q) has no data", i, r.Kind, r.Key)
-		case seen[at]:
-			return doc, refuse("record %d: %s %q is there twice", i, r.Kind, r.Key)
+			return doc, invalidExport("record %d (%s %q) has no data", i, r.Kind, r.Key)
+		case seen[id]:
+			return doc, invalidExport("record %d: %s %q is a duplicate", i, r.Kind, r.Key)
 		}
-		seen[at] = true
-		if r.Kind == store.KindHeldBack {
-			doc.heldBack = reason(r.Data)
+		seen[id] = true
+		if r.Kind == store.KindSafeMode {
+			doc.safeModeReason = decodeSafeModeReason(r.Data)
 		}
 	}
-	if i := slices.IndexFunc(doc.Bad, Problem.holdsBack); i >= 0 {
-		doc.heldBack = doc.Bad[i].Why
+	if i := slices.IndexFunc(doc.Bad, Problem.requiresSafeMode); i >= 0 {
+		doc.safeModeReason = doc.Bad[i].Reason
 	}
-	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return r.Kind == store.KindHeldBack })
+	doc.Records = slices.DeleteFunc(doc.Records, func(r record) bool { return r.Kind == store.KindSafeMode })
 	return doc, nil
 }
 
-func refuse(format string, args ...any) error {
+func invalidExport(format string, args ...any) error {
 	return apierror.New(v1.FailInvalidDbExportFile, "The file cannot be imported; nothing was changed.").
 		Because(format, args...).
-		Fix("Use a file written by 'holdfast-controller db export', unchanged and complete.")
+		Fix("Use a complete, unmodified file written by 'holdfast-controller db export'.")
 }

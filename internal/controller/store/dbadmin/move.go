@@ -5,20 +5,20 @@ import (
 	"io"
 )
 
-// Move implements Place.
-func (f File) Move(ctx context.Context, r io.Reader, force bool) (Imported, error) {
-	return move(ctx, r, force, f.put)
+// Move implements Database.
+func (f File) Move(ctx context.Context, r io.Reader, force bool) (ImportResult, error) {
+	return move(ctx, r, force, f.importDocument)
 }
 
-// Move implements Place.
-func (s Server) Move(ctx context.Context, r io.Reader, force bool) (Imported, error) {
-	return move(ctx, r, force, s.put)
+// Move implements Database.
+func (s Server) Move(ctx context.Context, r io.Reader, force bool) (ImportResult, error) {
+	return move(ctx, r, force, s.importDocument)
 }
 
-func move(ctx context.Context, r io.Reader, force bool, put func(context.Context, document, bool) (Imported, error)) (Imported, error) {
+func move(ctx context.Context, r io.Reader, force bool, put func(context.Context, document, bool) (ImportResult, error)) (ImportResult, error) {
 	doc, err := parse(r)
 	if err != nil {
-		return Imported{}, err
+		return ImportResult{}, err
 	}
 	doc.final = true
 	return put(ctx, doc, force)

@@ -17,11 +17,11 @@ func OpenFile(ctx context.Context, path string, log *slog.Logger) (*sqlite.DB, e
 	return sqlite.OpenWithRestore(ctx, path, log, func() (store.Snapshot, error) {
 		dir := filepath.Dir(path)
 		// A clock that was set back must not hide the latest changes.
-		state, err := pitr.Rewind(dir, time.Now().AddDate(100, 0, 0), Read)
+		state, err := pitr.Restore(dir, time.Now().AddDate(100, 0, 0), Read)
 		if err == nil {
 			return state, nil
 		}
-		// The change log has a gap or is damaged. The newest backup alone is still a consistent state.
+		// The change log has a gap or is damaged. The newest backup on its own is still a consistent state.
 		return pitr.Directory(dir).ReadNewest(Read)
 	})
 }

@@ -15,32 +15,35 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/mem"
 )
 
-// TestConvert takes a cluster from a file to a server and back.
+// TestConvert moves a cluster from a file to a server and back.
 func TestConvert(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "old.db")
-	if err := filled(t, file, 3).Close(); err != nil {
+	if err := openFilled(t, file, 3).Close(); err != nil {
 		t.Fatal(err)
 	}
 	content := load(t, file).Records
-	var first, back bytes.Buffer
+	var first, second bytes.Buffer
 	before, err := dbadmin.File(file).Export(t.Context(), &first)
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := dbadmin.Server{Name: "server", Store: mem.New(), Copies: t.TempDir(), Former: file}
+	server := dbadmin.Server{Name: "server", Store: mem.New(), BackupDir: t.TempDir(), PreviousFile: file}
 	in, err := server.Import(t.Context(), &first, false)
-	if err != nil || in.HeldBack != "" || in.Copy != "" || in.Rev <= before.Rev {
-		t.Fatalf("imported %+v, %v", in, err)
+	clean := in.SafeModeReason == "" && in.Backup == ""
+	if err != nil || !clean || in.Rev <= before.Rev {
+		t.Fatalf("Import = %+v, %v", in, err)
 	}
 	r, err := server.Check(t.Context())
-	if err != nil || !r.OK || r.Records != 3 || r.Epoch <= 1 || r.Holder != "" {
-		t.Errorf("checked %+v, %v", r, err)
+	complete := r.OK && r.Records == 3
+	leaseReleased := r.Epoch > 1 && r.Holder == ""
+	if err != nil || !complete || !leaseReleased {
+		t.Errorf("Check = %+v, %v", r, err)
 	}
-	if _, err := server.Export(t.Context(), &back); err != nil {
+	if _, err := server.Export(t.Context(), &second); err != nil {
 		t.Fatal(err)
 	}
 	other := filepath.Join(t.TempDir(), "new.db")
-	if _, err := dbadmin.File(other).Import(t.Context(), &back, false); err != nil {
+	if _, err := dbadmin.File(other).Import(t.Context(), &second, false); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(content, load(t, other).Records, cmpopts.IgnoreFields(store.Record{}, "Rev")); diff != "" {
@@ -48,47 +51,51 @@ func TestConvert(t *testing.T) {
 	}
 }
 
-// TestOldExportHoldsOrdersBack: what nodes were told since an export is not undone before
-// somebody agrees.
-func TestOldExportHoldsOrdersBack(t *testing.T) {
+// TestOldExportCausesSafeMode checks that importing an old export does not undo later changes on the nodes
+// until an operator confirms it.
+func TestOldExportCausesSafeMode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "old.db")
-	if err := filled(t, file, 3).Close(); err != nil {
+	if err := openFilled(t, file, 3).Close(); err != nil {
 		t.Fatal(err)
 	}
 	var text bytes.Buffer
 	if _, err := dbadmin.File(file).Export(t.Context(), &text); err != nil {
 		t.Fatal(err)
 	}
-	server := dbadmin.Server{Name: "server", Store: mem.New(), Copies: t.TempDir()}
-	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err != nil || in.HeldBack == "" {
-		t.Fatalf("imported %+v, %v", in, err)
+	server := dbadmin.Server{Name: "server", Store: mem.New(), BackupDir: t.TempDir()}
+	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err != nil || in.SafeModeReason == "" {
+		t.Fatalf("Import = %+v, %v", in, err)
 	}
 	if r, err := server.Check(t.Context()); err != nil || r.OK {
-		t.Errorf("checked %+v, %v", r, err)
+		t.Errorf("Check = %+v, %v", r, err)
 	}
 	if _, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err == nil || !strings.Contains(err.Error(), "not empty") {
-		t.Errorf("import into a database in use: %v", err)
+		t.Errorf("import into a non-empty database: %v", err)
 	}
-	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), true); err != nil || in.Copy == "" {
-		t.Errorf("imported %+v, %v", in, err)
+	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), true); err != nil || in.Backup == "" {
+		t.Errorf("Import = %+v, %v", in, err)
 	}
-	for _, place := range []dbadmin.Place{server, imported(t, text.String())} {
-		if out, err := place.Repair(t.Context()); err != nil || len(out.Acknowledged) > 0 || len(out.HeldBack) != 1 {
-			t.Errorf("repaired %+v, %v", out, err)
+	for _, db := range []dbadmin.Database{server, importIntoNewFile(t, text.String())} {
+		if out, err := db.Repair(t.Context()); err != nil || len(out.Acknowledged) > 0 || len(out.SafeMode) != 1 {
+			t.Errorf("Repair = %+v, %v", out, err)
 		}
-		var said strings.Builder
-		if r, err := place.Check(t.Context()); err != nil || r.OK || r.WriteText(&said) != nil || !strings.Contains(said.String(), "controller compare") {
-			t.Errorf("checked %+v, %v", r, err)
+		var output strings.Builder
+		r, err := db.Check(t.Context())
+		if err == nil {
+			err = r.WriteText(&output)
+		}
+		if err != nil || r.OK || !strings.Contains(output.String(), "controller compare") {
+			t.Errorf("Check = %+v, %v", r, err)
 		}
 	}
 }
 
-// imported is a new file with the content of an old export.
-func imported(t *testing.T, text string) dbadmin.File {
+// importIntoNewFile imports an old export into a new SQLite file.
+func importIntoNewFile(t *testing.T, text string) dbadmin.File {
 	t.Helper()
 	f := dbadmin.File(filepath.Join(t.TempDir(), "new.db"))
-	if in, err := f.Import(t.Context(), strings.NewReader(text), false); err != nil || in.HeldBack == "" {
-		t.Fatalf("imported %+v, %v", in, err)
+	if in, err := f.Import(t.Context(), strings.NewReader(text), false); err != nil || in.SafeModeReason == "" {
+		t.Fatalf("Import = %+v, %v", in, err)
 	}
 	return f
 }
@@ -102,17 +109,17 @@ func TestServerInUse(t *testing.T) {
 	if _, err := (dbadmin.Server{Name: "empty", Store: mem.New()}).Export(t.Context(), &text); err != nil {
 		t.Fatal(err)
 	}
-	put := func(s dbadmin.Server) error {
+	importInto := func(s dbadmin.Server) error {
 		_, err := s.Import(t.Context(), bytes.NewReader(text.Bytes()), true)
 		return err
 	}
-	if err := put(dbadmin.Server{Name: "server", Store: st, Copies: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "in use") {
+	if err := importInto(dbadmin.Server{Name: "server", Store: st, BackupDir: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("got %v", err)
 	}
-	if err := put(dbadmin.Server{Name: "server", Store: st, Copies: t.TempDir(), Displace: true}); err != nil {
-		t.Errorf("with leave to displace the controller: %v", err)
+	if err := importInto(dbadmin.Server{Name: "server", Store: st, BackupDir: t.TempDir(), Displace: true}); err != nil {
+		t.Errorf("import with Displace: %v", err)
 	}
 	if l, _, err := st.Leader(t.Context()); err != nil || l.Holder != "" {
-		t.Errorf("the lease is left to %q, %v", l.Holder, err)
+		t.Errorf("the lease is still held by %q, %v", l.Holder, err)
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// WriteText writes the report for a person.
+// WriteText writes the report in human-readable form.
 func (r Report) WriteText(w io.Writer) error {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "Database:     %s\n", r.Path)
-	fmt.Fprintf(&b, "State:        %s\n", r.verdict())
+	fmt.Fprintf(&b, "State:        %s\n", r.summary())
 	if r.InUseBy != "" {
 		fmt.Fprintf(&b, "In use by:    %s\n", r.InUseBy)
 	}
@@ -30,47 +30,47 @@ func (r Report) WriteText(w io.Writer) error {
 	if !r.server {
 		fmt.Fprintf(&b, "Size:         %d KiB, log %d KiB\nQuarantine:   %d\n", r.FileBytes/1024, r.LogBytes/1024, r.Quarantined)
 	}
-	list(&b, "Damage", r.Damage)
-	list(&b, "Missing", r.Losses)
-	list(&b, "Unsolved", lines(r.Unsolved))
-	list(&b, "Backups", r.Backups)
-	list(&b, "Damaged files", r.DamagedFiles)
+	writeList(&b, "Damage", r.Damage)
+	writeList(&b, "Missing", r.Losses)
+	writeList(&b, "Unresolved", lines(r.Unresolved))
+	writeList(&b, "Backups", r.Backups)
+	writeList(&b, "Damaged files", r.DamagedFiles)
 	_, err := b.WriteTo(w)
 	return err
 }
 
-func (r Report) verdict() string {
+func (r Report) summary() string {
 	switch {
 	case r.OK:
-		return "sound and complete"
+		return "intact and complete"
 	case len(r.Damage) > 0:
-		return "damaged; the next start of the controller, or 'db repair', rebuilds it"
+		return "damaged; 'db repair' or the next start of the controller rebuilds it"
 	case len(r.Losses) > 0:
-		return "something is missing"
+		return "data is missing"
 	}
-	if slices.ContainsFunc(r.Unsolved, Problem.holdsBack) {
-		return "readable; nodes get no orders until somebody has looked at 'linstor controller compare' and agreed"
+	if slices.ContainsFunc(r.Unresolved, Problem.requiresSafeMode) {
+		return "readable; the controller stays in safe mode until you review 'linstor controller compare' and confirm"
 	}
 	return "some records are not served; 'db repair' acknowledges them"
 }
 
-// String names the record, if it is one, and what is wrong.
+// String returns the problem's reason, preceded by the affected record if there is one.
 func (p Problem) String() string {
 	if p.Kind == "" {
-		return p.Why
+		return p.Reason
 	}
-	return fmt.Sprintf("%s %q: %s", p.Kind, p.Key, p.Why)
+	return fmt.Sprintf("%s %q: %s", p.Kind, p.Key, p.Reason)
 }
 
-// WriteText writes what was done, for a person.
-func (r Repaired) WriteText(w io.Writer) error {
+// WriteText writes the result in human-readable form.
+func (r RepairResult) WriteText(w io.Writer) error {
 	var b bytes.Buffer
 	if len(r.Done) == 0 && len(r.Acknowledged) == 0 {
-		fmt.Fprintf(&b, "%s can be read as a whole; nothing was changed.\n", r.Path)
+		fmt.Fprintf(&b, "%s is fully readable; nothing was changed.\n", r.Path)
 	}
-	list(&b, "Done", r.Done)
-	list(&b, "Acknowledged (kept in quarantine)", lines(r.Acknowledged))
-	list(&b, "Nodes get no orders until 'linstor controller compare --confirm'", lines(r.HeldBack))
+	writeList(&b, "Done", r.Done)
+	writeList(&b, "Acknowledged (kept in quarantine)", lines(r.Acknowledged))
+	writeList(&b, "Safe mode remains active until 'linstor controller compare --confirm'", lines(r.SafeMode))
 	_, err := b.WriteTo(w)
 	return err
 }
@@ -83,7 +83,7 @@ func lines(problems []Problem) []string {
 	return out
 }
 
-func list(b *bytes.Buffer, title string, lines []string) {
+func writeList(b *bytes.Buffer, title string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}

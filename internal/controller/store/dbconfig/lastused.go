@@ -12,9 +12,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// Names for the file of SQLite and for the members' folder, wherever their directory is mounted.
+// Names of the SQLite file and the member directory that do not depend on their mount point. These values are
+// stored in the last-used file and must not change.
 const (
-	ownDatabase     = "this host's own database"
+	localDatabase   = "this host's own database"
 	membersDatabase = "the database of the members"
 )
 
@@ -24,36 +25,37 @@ func databaseName(c *config.Controller) string {
 	if c.DB.IsRemote() {
 		return c.DB.RedactedURL()
 	}
-	if MemberDir(c).Present() {
+	if MemberDir(c).IsMember() {
 		return membersDatabase
 	}
-	return ownDatabase
+	return localDatabase
 }
 
-// RecordLastUsed remembers that the cluster is in the database that the settings name.
+// RecordLastUsed records that the cluster state is in the configured database.
 func RecordLastUsed(c *config.Controller) error {
 	return atomicfile.Write(lastUsedFile(c), []byte(databaseName(c)+"\n"))
 }
 
-// CheckLastUsed refuses settings that lead away from the cluster, to a database that is empty or old.
+// CheckLastUsed returns an error if the configured database is not the database that was used last, because
+// it may be empty or stale.
 func CheckLastUsed(ctx context.Context, c *config.Controller) error {
-	text, _ := os.ReadFile(lastUsedFile(c)) // without it nothing speaks against the settings
-	last, now := strings.TrimSpace(string(text)), databaseName(c)
-	if last == "" || last == now || last == ownDatabase && now == membersDatabase {
+	text, _ := os.ReadFile(lastUsedFile(c)) // without the file, any database is accepted
+	last, current := strings.TrimSpace(string(text)), databaseName(c)
+	becameMember := last == localDatabase && current == membersDatabase
+	if last == "" || last == current || becameMember {
 		return nil
 	}
-	if last == membersDatabase && now == ownDatabase {
-		return apierror.New(v1.FailSQL, "This host was one of several controllers, and is no member any more.").
-			Because("%s is gone, and %s is empty or old", MemberDir(c), c.DB.Path).
-			Fix("Let it join again with 'holdfast-controller member join', or disable its unit. To run on that file all the same, remove %s.", lastUsedFile(c))
+	if last == membersDatabase && current == localDatabase {
+		return apierror.New(v1.FailSQL, "This host was a member of a controller cluster, but is no longer a member.").
+			Because("%s no longer exists, and %s is empty or stale", MemberDir(c), c.DB.Path).
+			Fix("Join the cluster again with 'holdfast-controller member join', or disable the controller's unit. To use that file anyway, delete %s.", lastUsedFile(c))
 	}
-	if last == ownDatabase && !MemberDir(c).Present() {
+	if last == localDatabase && !MemberDir(c).IsMember() {
 		if r, err := dbadmin.Check(ctx, c.DB.Path); err == nil && r.Kinds["node"] == 0 {
 			return nil // a new installation is being set up
 		}
 	}
-	return apierror.New(v1.FailSQL, "The settings name another database than the controller has used last.").
-		Because("the cluster was in %s, and db.connection_url leads to %s", last, now).
-		Fix("Put the section [db] back, start the controller, change the section and run 'holdfast-controller db move'. "+
-			"If the new database has the cluster as it is now, remove %s.", lastUsedFile(c))
+	return apierror.New(v1.FailSQL, "The configured database is not the database that the controller used last.").
+		Because("the cluster state was in %s, but db.connection_url refers to %s", last, current).
+		Fix("Restore the [db] section, start the controller, then change the section and run 'holdfast-controller db move'. If the new database already has the current cluster state, delete %s.", lastUsedFile(c))
 }

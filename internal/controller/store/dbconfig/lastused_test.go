@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// TestFormerMemberDoesNotStart: clients that still list the host would see an old cluster.
+// TestFormerMemberDoesNotStart checks that a former member does not start on its old SQLite file. Clients
+// that still list the host would see a stale cluster.
 func TestFormerMemberDoesNotStart(t *testing.T) {
 	dir := t.TempDir()
 	c, err := loadSettings([]string{"-c", dir, "--set", "db.path=" + filepath.Join(dir, "holdfast.db")})
@@ -31,8 +32,8 @@ func TestFormerMemberDoesNotStart(t *testing.T) {
 	if err := os.RemoveAll(string(MemberDir(c))); err != nil {
 		t.Fatal(err)
 	}
-	if err := CheckLastUsed(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no member any more") {
-		t.Errorf("without its folder the answer is %v", err)
+	if err := CheckLastUsed(t.Context(), c); err == nil || !strings.Contains(err.Error(), "no longer a member") {
+		t.Errorf("CheckLastUsed without the member directory = %v", err)
 	}
 }
 

@@ -13,22 +13,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// ErrDamaged is a database that was read and has something wrong with it.
-var ErrDamaged = errors.New("the database is not sound")
+// ErrDamaged means that a database was read but is damaged.
+var ErrDamaged = errors.New("the database is damaged")
 
-// Move copies the database of the settings c to the database of next, and has c name that.
+// Move copies the database configured in c to the database configured in next, and updates c to refer to the
+// new database.
 func Move(ctx context.Context, c, next *config.Controller, want string, force bool) (string, error) {
 	from := c.DB.RedactedURL()
 	if to := next.DB.RedactedURL(); to == from || to != want {
-		return "", apierror.New(v1.FailInvalidRequest, "Nothing was moved.").Because("it uses %s already, its settings name %s and the command's settings %s", from, to, want).
-			Fix("Name the new database in the section [db] of the controller's own linstor.toml, and do not restart the controller.")
+		return "", apierror.New(v1.FailInvalidRequest, "The database was not moved.").Because("the controller uses %s, its settings specify %s, and the command's settings specify %s", from, to, want).
+			Fix("Configure the new database in the [db] section of the controller's own linstor.toml, and do not restart the controller.")
 	}
-	place, done, err := Open(ctx, next)
+	db, closeDB, err := Open(ctx, next)
 	if err != nil {
 		return "", err
 	}
-	defer done()
-	r, err := copyFinal(ctx, c, place, force)
+	defer closeDB()
+	r, err := copyUnused(ctx, c, db, force)
 	if err == nil {
 		err = RecordLastUsed(next)
 	}
@@ -36,41 +37,41 @@ func Move(ctx context.Context, c, next *config.Controller, want string, force bo
 		return "", err
 	}
 	c.DB = next.DB
-	text := fmt.Sprintf("moved %d records from %s to %s, which the controller uses from now on", r.Records, from, want)
-	if r.Copy != "" {
-		text += "\nwhat was there before is in " + r.Copy
+	text := fmt.Sprintf("moved %d records from %s to %s, which the controller now uses", r.Records, from, want)
+	if r.Backup != "" {
+		text += "\nthe previous content was saved to " + r.Backup
 	}
 	return text, nil
 }
 
-// copyFinal copies the database that the settings name, if it is sound and no controller uses it.
-func copyFinal(ctx context.Context, c *config.Controller, to dbadmin.Place, force bool) (none dbadmin.Imported, err error) {
-	from, done, err := Open(ctx, c)
+// copyUnused copies the configured database, provided that it is intact and no controller is using it.
+func copyUnused(ctx context.Context, c *config.Controller, dst dbadmin.Database, force bool) (zero dbadmin.ImportResult, err error) {
+	src, closeDB, err := Open(ctx, c)
 	if err != nil {
-		return none, err
+		return zero, err
 	}
-	defer done()
-	if err := CheckUnused(ctx, from); err != nil {
-		return none, err
+	defer closeDB()
+	if err := CheckUnused(ctx, src); err != nil {
+		return zero, err
 	}
 	var export bytes.Buffer
-	r, err := from.Export(ctx, &export)
+	r, err := src.Export(ctx, &export)
 	if err != nil {
-		return none, err
+		return zero, err
 	}
 	if !r.OK {
-		return none, fmt.Errorf("%w: %v; see 'holdfast-controller db check'", ErrDamaged, r.Unsolved)
+		return zero, fmt.Errorf("%w: %v; see 'holdfast-controller db check'", ErrDamaged, r.Unresolved)
 	}
-	return to.Move(ctx, &export, force)
+	return dst.Move(ctx, &export, force)
 }
 
-// standbyTime is how long a controller that stands by may take to find that the leader has resigned.
+// standbyTime is how long a standby controller may take to notice that the leader has resigned.
 const standbyTime = 1500 * time.Millisecond
 
-// CheckUnused refuses a database on which a controller leads or stands by: it would acknowledge changes
-// that a copy lacks.
-func CheckUnused(ctx context.Context, place dbadmin.Place) error {
-	_, shared := place.(dbadmin.Server)
+// CheckUnused returns an error if a leader or a standby controller is using the database. Such a controller
+// could acknowledge changes that would be missing from a copy.
+func CheckUnused(ctx context.Context, db dbadmin.Database) error {
+	_, shared := db.(dbadmin.Server)
 	if shared {
 		select {
 		case <-ctx.Done():
@@ -78,12 +79,12 @@ func CheckUnused(ctx context.Context, place dbadmin.Place) error {
 		case <-time.After(standbyTime):
 		}
 	}
-	r, err := place.Check(ctx)
+	r, err := db.Check(ctx)
 	if err != nil {
 		return err
 	}
 	if r.InUseBy != "" || shared && r.Holder != "" {
-		return fmt.Errorf("another controller uses %s; stop the other controllers first (and start and stop a controller that was killed)", r.Path)
+		return fmt.Errorf("another controller is using %s; stop the other controllers first (if a controller was killed, start it and stop it again)", r.Path)
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
-// Package dbconfig maps the controller's configuration to a database: it opens the configured
-// database, remembers which one was used last, and moves the cluster state between databases.
+// Package dbconfig maps the controller's configuration to a database. It opens the configured database,
+// records which database was used last, and moves the cluster state between databases.
 //
-// Invariant: the controller never starts on an empty or stale database only because its configuration
-// has changed.
+// Invariant: the controller never starts on an empty or stale database just because its configuration has
+// changed.
 package dbconfig
 
 import (
@@ -20,40 +20,40 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/config"
 )
 
-// Opener opens the database that the settings name.
+// Opener returns an Opener for the configured database.
 func Opener(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	switch {
 	case c.DB.InMemory:
 		return all.Memory(), nil
 	case c.DB.IsRemote():
-	case MemberDir(c).Present():
+	case MemberDir(c).IsMember():
 		return all.Members(MemberDir(c), log), nil
 	default:
 		return all.SQLite(c.DB.Path, log), nil
 	}
-	from := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
+	src := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
 	if pem := c.DB.PEM; pem != (config.Certificates{}) {
 		var err error
-		from.TLS, err = certs.Database(certs.Files{Certificate: c.ResolvePath(pem.Certificate), Key: c.ResolvePath(pem.Key), CA: c.ResolvePath(pem.CA)}, c.DB.KeyPassword)
+		src.TLS, err = certs.Database(certs.Files{Certificate: c.ResolvePath(pem.Certificate), Key: c.ResolvePath(pem.Key), CA: c.ResolvePath(pem.CA)}, c.DB.KeyPassword)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return all.Server(from, log), nil
+	return all.Server(src, log), nil
 }
 
-// MemberDir is where the state is kept if this controller is one of several with a database of
-// their own.
-func MemberDir(c *config.Controller) embedded.Folder {
-	return embedded.Folder(filepath.Join(filepath.Dir(c.DB.Path), "members"))
+// MemberDir returns the directory of the embedded etcd member, which holds the state when the controllers are
+// highly available without an external database.
+func MemberDir(c *config.Controller) embedded.Dir {
+	return embedded.Dir(filepath.Join(filepath.Dir(c.DB.Path), "members"))
 }
 
-func quietly() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Open opens the database that the settings name; done closes it.
-func Open(ctx context.Context, c *config.Controller) (place dbadmin.Place, done func(), err error) {
-	if f := MemberDir(c); !c.DB.IsRemote() && f.Present() {
-		return placeOfMember(ctx, c, f)
+// Open opens the configured database for administration. The caller must call closeDB.
+func Open(ctx context.Context, c *config.Controller) (admin dbadmin.Database, closeDB func(), err error) {
+	if dir := MemberDir(c); !c.DB.IsRemote() && dir.IsMember() {
+		return openMember(ctx, c, dir)
 	}
 	if !c.DB.IsRemote() {
 		return dbadmin.File(c.DB.Path), func() {}, nil
@@ -68,15 +68,15 @@ func Open(ctx context.Context, c *config.Controller) (place dbadmin.Place, done 
 	}
 	shared, ok := db.(store.Shared)
 	if !ok {
-		return nil, nil, errors.Join(fmt.Errorf("%s cannot be looked after with this command", c.DB.RedactedURL()), db.Close())
+		return nil, nil, errors.Join(fmt.Errorf("%s cannot be administered with this command", c.DB.RedactedURL()), db.Close())
 	}
-	return dbadmin.Server{Name: c.DB.RedactedURL(), Store: shared, Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path}, func() { _ = db.Close() }, nil
+	return dbadmin.Server{Name: c.DB.RedactedURL(), Store: shared, BackupDir: filepath.Dir(c.DB.Path), PreviousFile: c.DB.Path}, func() { _ = db.Close() }, nil
 }
 
-// placeOfMember is the database of the controllers, through the one that runs on this host.
-func placeOfMember(ctx context.Context, c *config.Controller, f embedded.Folder) (dbadmin.Place, func(), error) {
-	server := dbadmin.Server{Name: string(f), Copies: filepath.Dir(c.DB.Path), Former: c.DB.Path, Displace: true}
-	db, running, err := f.Connect(ctx, quietly())
+// openMember opens the embedded etcd database, through the running controller if there is one on this host.
+func openMember(ctx context.Context, c *config.Controller, dir embedded.Dir) (dbadmin.Database, func(), error) {
+	server := dbadmin.Server{Name: string(dir), BackupDir: filepath.Dir(c.DB.Path), PreviousFile: c.DB.Path, Displace: true}
+	db, running, err := dir.Connect(ctx, discardLogger())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -84,10 +84,10 @@ func placeOfMember(ctx context.Context, c *config.Controller, f embedded.Folder)
 		server.Store = db
 		return server, func() { _ = db.Close() }, nil
 	}
-	own, err := f.Open(ctx, quietly())
+	member, err := dir.Open(ctx, discardLogger())
 	if err != nil {
 		return nil, nil, err
 	}
-	server.Store = own
-	return server, func() { _ = own.Close() }, nil
+	server.Store = member
+	return server, func() { _ = member.Close() }, nil
 }

@@ -15,36 +15,36 @@ import (
 func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes []store.Change) (uint64, error) {
 	for _, c := range changes {
 		if err := store.CheckChange(c); err != nil {
-			return 0, fmt.Errorf("write to database: %w", err)
+			return 0, fmt.Errorf("cannot write to the database: %w", err)
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
 	if lease.Holder == "" {
-		return 0, lease.Fence(lease) // without a name it would look like the owner of a free lease
+		return 0, lease.Fence(lease) // an empty holder would match the owner of a free lease
 	}
 	groups, parts := d.plan(base+1, changes)
-	b := batch{lease: lease, base: base, mark: rand.Text(), groups: groups}
-	if err := d.persist(ctx, len(b.groups), func(ctx context.Context) error { return d.write(ctx, b) }); err != nil {
-		return 0, d.fault(err)
+	b := batch{lease: lease, base: base, id: rand.Text(), groups: groups}
+	if err := d.retry(ctx, len(b.groups), func(ctx context.Context) error { return d.write(ctx, b) }); err != nil {
+		return 0, d.translateError(err)
 	}
 	d.setParts(parts)
 	d.compact(ctx)
 	return base + 1, nil
 }
 
-// batch is what one revision changes.
+// batch holds the changes of one revision.
 type batch struct {
 	lease  store.Lease
 	base   uint64
-	mark   string
+	id     string
 	groups []group
 }
 
 func (d *DB) write(ctx context.Context, b batch) error {
-	writes := []clientv3.Op{d.put(keyRev, strconv.FormatUint(b.base+1, 10)), d.put(keyMark, b.mark)}
-	p := pending{Mark: b.mark, Groups: len(b.groups)}
+	writes := []clientv3.Op{d.put(keyRev, strconv.FormatUint(b.base+1, 10)), d.put(keyBatchID, b.id)}
+	p := pending{BatchID: b.id, Groups: len(b.groups)}
 	switch len(b.groups) {
 	case 0:
 	case 1:
@@ -56,74 +56,75 @@ func (d *DB) write(ctx context.Context, b batch) error {
 		writes = append(writes, d.put(keyPending, p.String()))
 	}
 	r, err := d.client.Txn(ctx).
-		If(d.is(keyOwner, owner(b.lease)), d.is(keyRev, strconv.FormatUint(b.base, 10)), d.missing(keyPending)).
+		If(d.valueIs(keyOwner, owner(b.lease)), d.valueIs(keyRev, strconv.FormatUint(b.base, 10)), d.keyMissing(keyPending)).
 		Then(writes...).
-		Else(d.get(keyOwner), d.get(keyRev), d.get(keyMark), d.get(keyPending)).Commit()
+		Else(d.get(keyOwner), d.get(keyRev), d.get(keyBatchID), d.get(keyPending)).Commit()
 	if err != nil {
 		return err
 	}
 	if !r.Succeeded {
-		now := make([]string, len(r.Responses))
+		current := make([]string, len(r.Responses))
 		for i, x := range r.Responses {
-			now[i] = value(x)
+			current[i] = value(x)
 		}
-		return d.refused(ctx, b, now[0], now[1], now[2], now[3])
+		return d.explainRejection(ctx, b, current[0], current[1], current[2], current[3])
 	}
 	if len(b.groups) > 1 {
-		d.unfoldLater(ctx, p)
+		d.tryExpand(ctx, p)
 	}
 	return nil
 }
 
-// refused says why a batch was not written, or nil if it was at an earlier try.
-func (d *DB) refused(ctx context.Context, b batch, owned, rev, mark, waiting string) error {
-	if mark == b.mark {
+// explainRejection returns the reason why a batch's transaction did not succeed. It returns nil if an earlier
+// attempt has already written the batch.
+func (d *DB) explainRejection(ctx context.Context, b batch, storedOwner, rev, batchID, pendingValue string) error {
+	if batchID == b.id {
 		return nil
 	}
-	if owned != owner(b.lease) {
-		have, _, err := d.readLease(ctx)
+	if storedOwner != owner(b.lease) {
+		stored, _, err := d.readLease(ctx)
 		if err != nil {
 			return err
 		}
-		if err := have.Fence(b.lease); err != nil {
+		if err := stored.Fence(b.lease); err != nil {
 			return err
 		}
-		return errAgain
+		return errRetry
 	}
 	if rev != strconv.FormatUint(b.base, 10) {
 		return fmt.Errorf("%w: it is at revision %s, not %d", store.ErrStale, rev, b.base)
 	}
-	if waiting != "" {
-		if err := d.unfold(ctx, waiting); err != nil {
+	if pendingValue != "" {
+		if err := d.expand(ctx, pendingValue); err != nil {
 			return err
 		}
 	}
-	return errAgain
+	return errRetry
 }
 
-// compactEvery is after how many writes etcd may forget what the keys held before.
+// compactEvery is the number of writes between compactions of etcd's history.
 const compactEvery = 5000
 
-// compact keeps etcd's history from filling its space. What others may still be reading stays:
-// a revision is forgotten only after as many writes again.
+// compact keeps etcd's history from filling its quota. It compacts only up to the revision seen at the
+// previous compaction, because other clients may still be reading newer revisions.
 func (d *DB) compact(ctx context.Context) {
 	d.mu.Lock()
 	d.writes++
 	due := d.writes%compactEvery == 0
-	old := d.old
+	compactRev := d.compactRev
 	d.mu.Unlock()
 	if !due {
 		return
 	}
 	r, err := d.client.Get(ctx, d.prefix+keyRev)
-	if err == nil && old > 0 {
-		_, err = d.client.Compact(ctx, old)
+	if err == nil && compactRev > 0 {
+		_, err = d.client.Compact(ctx, compactRev)
 	}
 	if err != nil {
-		d.log.WarnContext(ctx, "etcd's history grows: it cannot be compacted", "err", err)
+		d.log.WarnContext(ctx, "failed to compact the etcd history", "err", err)
 		return
 	}
 	d.mu.Lock()
-	d.old = r.Header.Revision
+	d.compactRev = r.Header.Revision
 	d.mu.Unlock()
 }

@@ -56,17 +56,18 @@ func TestFaultAtEveryRequest(t *testing.T) {
 	}
 	storetest.Sweep{
 		Open: func(t *testing.T, f *storetest.Faults) (store.Shared, store.Shared) {
-			from := store.Source{URL: Scheme + s.Addr, Prefix: "/" + t.Name()}
-			d := mustOpen(t, from)
+			src := store.Source{URL: Scheme + s.Addr, Prefix: "/" + t.Name()}
+			d := mustOpen(t, src)
 			d.client.KV = clientv3.NewKVFromKVClient(faultyKV{pb.NewKVClient(d.client.ActiveConnection()), f}, d.client)
-			return d, mustOpen(t, from)
+			return d, mustOpen(t, src)
 		},
 		Batches: [][]store.Change{staged, {{Kind: "k", Key: "0"}, {Kind: "k", Key: "1", Data: []byte("2")}}},
 	}.Run(t)
 }
 
-// TestRefusedWriteKeepsParts checks that a refused write does not change which parts the next write deletes.
-func TestRefusedWriteKeepsParts(t *testing.T) {
+// TestRejectedWriteKeepsParts checks that a rejected write does not change which parts the next write
+// deletes.
+func TestRejectedWriteKeepsParts(t *testing.T) {
 	d := mustOpen(t, store.Source{URL: Scheme + dbserver.Etcd(t).Addr})
 	l, err := d.Lead(t.Context(), "a", time.Now(), time.Hour)
 	if err != nil {

@@ -15,30 +15,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// Limits of a server that nobody has configured are 128 operations a transaction and 1.5 MiB a
-// request.
+// By default, etcd limits a transaction to 128 operations and a request to 1.5 MiB.
 const (
 	maxOps   = 120
 	maxBytes = 1 << 20
 	maxValue = 512 << 10
 )
 
-// op writes a key below the prefix, or deletes it when Value is nil.
+// op writes a key relative to the prefix, or deletes it if Value is nil.
 type op struct {
 	Key   string
 	Value []byte
 }
 
-// group is what fits into one transaction.
+// group is a list of operations that fits into one transaction.
 type group []op
 
-// recordKey is where a record is.
+// recordKey returns the etcd key of a record.
 func recordKey(kind, key string) string {
 	return dirObject + url.PathEscape(kind) + "/" + url.PathEscape(key)
 }
 
-// plan turns changes into writes of keys; the last change of a record decides. It also returns the new
-// parts of the changed records, which are valid only once the batch is confirmed.
+// plan converts changes to groups of key operations; the last change to a record wins. It also returns the
+// new parts of the changed records, which are valid only once the batch is confirmed.
 func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,7 +76,7 @@ func (d *DB) plan(rev uint64, changes []store.Change) ([]group, map[string][]str
 			parts[key] = append(parts[key], part)
 			rest = rest[n:]
 		}
-		add(op{Key: key, Value: header(rev, len(parts[key]), c.Data)})
+		add(op{Key: key, Value: encodeValue(rev, len(parts[key]), c.Data)})
 	}
 	return out, parts
 }
@@ -95,8 +94,9 @@ func (d *DB) setParts(parts map[string][]string) {
 	}
 }
 
-// header is the value of a record: its revision and data, or the number of its parts.
-func header(rev uint64, parts int, data []byte) []byte {
+// encodeValue returns the etcd value of a record: its revision, followed by either its data or the number of
+// its parts.
+func encodeValue(rev uint64, parts int, data []byte) []byte {
 	if parts > 0 {
 		return fmt.Appendf(nil, "%d %d\n", rev, parts)
 	}
@@ -115,59 +115,59 @@ func (d *DB) ops(g group) []clientv3.Op {
 	return out
 }
 
-// pending names a staged batch.
+// pending identifies a staged batch.
 type pending struct {
-	Mark   string
-	Groups int
+	BatchID string
+	Groups  int
 }
 
-func (p pending) String() string { return fmt.Sprintf("%s %d", p.Mark, p.Groups) }
+func (p pending) String() string { return fmt.Sprintf("%s %d", p.BatchID, p.Groups) }
 
-func (p pending) key(i int) string { return fmt.Sprintf("%s%s/%06d", dirStaged, p.Mark, i) }
+func (p pending) key(i int) string { return fmt.Sprintf("%s%s/%06d", dirStaged, p.BatchID, i) }
 
 func parsePending(text string) (p pending, err error) {
-	if _, err = fmt.Sscanf(text, "%s %d", &p.Mark, &p.Groups); err != nil {
-		return p, fmt.Errorf("read the key %s: %w", keyPending, err)
+	if _, err = fmt.Sscanf(text, "%s %d", &p.BatchID, &p.Groups); err != nil {
+		return p, fmt.Errorf("cannot parse the key %s: %w", keyPending, err)
 	}
 	return p, nil
 }
 
-// stage writes the groups of a large batch to where they mean nothing yet.
+// stage writes the groups of a large batch to staging keys, where they have no effect yet.
 func (d *DB) stage(ctx context.Context, b batch) error {
-	p := pending{Mark: b.mark}
+	p := pending{BatchID: b.id}
 	for i, g := range b.groups {
 		var text bytes.Buffer
 		if err := gob.NewEncoder(&text).Encode(g); err != nil {
-			return fmt.Errorf("encode a batch: %w", err)
+			return fmt.Errorf("cannot encode a batch: %w", err)
 		}
-		r, err := d.client.Txn(ctx).If(d.is(keyOwner, owner(b.lease))).Then(d.put(p.key(i), text.String())).Commit()
+		r, err := d.client.Txn(ctx).If(d.valueIs(keyOwner, owner(b.lease))).Then(d.put(p.key(i), text.String())).Commit()
 		if err != nil {
 			return err
 		}
 		if !r.Succeeded {
-			return nil // the transaction that follows says why
+			return nil // the commit that follows reports the reason
 		}
 	}
 	return nil
 }
 
-// staged reads the groups of a batch as they were at a revision of etcd's; 0 is the newest.
-func (d *DB) staged(ctx context.Context, p pending, at int64) ([]group, error) {
+// readStaged reads the groups of a batch at the given etcd revision; 0 means the latest.
+func (d *DB) readStaged(ctx context.Context, p pending, etcdRev int64) ([]group, error) {
 	out := make([]group, p.Groups)
 	for i := range out {
-		r, err := d.client.Get(ctx, d.prefix+p.key(i), clientv3.WithRev(at))
+		r, err := d.client.Get(ctx, d.prefix+p.key(i), clientv3.WithRev(etcdRev))
 		if err != nil {
 			return nil, err
 		}
 		if len(r.Kvs) == 0 {
-			return nil, fmt.Errorf("%w: a part of a batch", errGone)
+			return nil, fmt.Errorf("%w: part of a staged batch", errKeyDeleted)
 		}
 		if err := gob.NewDecoder(bytes.NewReader(r.Kvs[0].Value)).Decode(&out[i]); err != nil {
-			return nil, fmt.Errorf("read a batch: %w", err)
+			return nil, fmt.Errorf("cannot decode a batch: %w", err)
 		}
 	}
 	return out, nil
 }
 
-// errGone means that somebody else has finished the work.
-var errGone = errors.New("the key is not there any more")
+// errKeyDeleted means that another controller has already expanded the batch.
+var errKeyDeleted = errors.New("the key no longer exists")

@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// leaseValue is the lease as stored; a free one has no holder.
+// leaseValue is the stored form of the lease. A free lease has no holder.
 type leaseValue struct {
 	Epoch  uint64    `json:"epoch"`
 	Holder string    `json:"holder,omitempty"`
 	Until  time.Time `json:"until,omitzero"`
 }
 
-// owner is the value of keyOwner while a lease is held.
+// owner returns the value of keyOwner for a lease.
 func owner(l store.Lease) string {
 	if l.Holder == "" {
 		return ""
@@ -30,16 +30,16 @@ func owner(l store.Lease) string {
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
 	var before, next store.Lease
-	err := d.changeLease(ctx, func(have store.Lease) (_ store.Lease, err error) {
-		before = have
-		next, err = have.Next(holder, now, ttl)
+	err := d.changeLease(ctx, func(stored store.Lease) (_ store.Lease, err error) {
+		before = stored
+		next, err = stored.Next(holder, now, ttl)
 		return next, err
 	})
 	if err != nil {
 		return store.Lease{}, err
 	}
 	if before.Epoch != next.Epoch {
-		d.tidy(ctx, next)
+		d.cleanStaged(ctx, next)
 	}
 	d.compact(ctx)
 	return next, nil
@@ -47,31 +47,31 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(have store.Lease) (store.Lease, error) { return have.Resigned(lease) })
+	return d.changeLease(ctx, func(stored store.Lease) (store.Lease, error) { return stored.Resigned(lease) })
 }
 
 func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
-	return d.fault(d.persist(ctx, 1, func(ctx context.Context) error {
-		have, rev, err := d.readLease(ctx)
+	return d.translateError(d.retry(ctx, 1, func(ctx context.Context) error {
+		stored, rev, err := d.readLease(ctx)
 		if err != nil {
 			return err
 		}
-		next, err := f(have)
+		next, err := f(stored)
 		if err != nil {
 			return err
 		}
 		next.Until = next.Until.UTC()
 		text, err := json.Marshal(leaseValue(next))
 		if err != nil {
-			return fmt.Errorf("encode the lease: %w", err)
+			return fmt.Errorf("cannot encode the lease: %w", err)
 		}
 		writes := []clientv3.Op{d.put(keyLease, string(text))}
-		if owner(next) != owner(have) {
+		if owner(next) != owner(stored) {
 			writes = append(writes, d.put(keyOwner, owner(next)))
 		}
 		r, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", rev)).Then(writes...).Commit()
 		if err == nil && !r.Succeeded {
-			return errAgain
+			return errRetry
 		}
 		return err
 	}))
@@ -87,7 +87,7 @@ func (d *DB) readLease(ctx context.Context) (store.Lease, int64, error) {
 		return store.Lease{}, 0, fmt.Errorf("the key %s%s is missing in etcd", d.prefix, keyLease)
 	}
 	if err := json.Unmarshal(r.Kvs[0].Value, &l); err != nil {
-		return store.Lease{}, 0, fmt.Errorf("read the lease: %w", err)
+		return store.Lease{}, 0, fmt.Errorf("cannot decode the lease: %w", err)
 	}
 	return store.Lease(l), r.Kvs[0].ModRevision, nil
 }
@@ -96,41 +96,41 @@ func (d *DB) readLease(ctx context.Context) (store.Lease, int64, error) {
 func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
 	var l leaseValue
 	var n store.Notice
-	err := d.persist(ctx, 1, func(ctx context.Context) error {
+	err := d.retry(ctx, 1, func(ctx context.Context) error {
 		r, err := d.client.Txn(ctx).Then(d.get(keyLease), d.get(keyNotice)).Commit()
 		if err != nil {
 			return err
 		}
 		if err := json.Unmarshal([]byte(value(r.Responses[0])), &l); err != nil {
-			return fmt.Errorf("read the lease: %w", err)
+			return fmt.Errorf("cannot decode the lease: %w", err)
 		}
 		if text := value(r.Responses[1]); text != "" {
 			return json.Unmarshal([]byte(text), &n)
 		}
 		return nil
 	})
-	return store.Lease(l), n.Of(store.Lease(l)), d.fault(err)
+	return store.Lease(l), n.For(store.Lease(l)), d.translateError(err)
 }
 
 // Announce implements store.Shared.
 func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) error {
 	text, err := json.Marshal(store.Notice{Epoch: lease.Epoch, Text: notice})
 	if err != nil {
-		return fmt.Errorf("encode what is announced: %w", err)
+		return fmt.Errorf("cannot encode the notice: %w", err)
 	}
-	return d.fault(d.persist(ctx, 1, func(ctx context.Context) error {
-		r, err := d.client.Txn(ctx).If(d.is(keyOwner, owner(lease))).Then(d.put(keyNotice, string(text))).Commit()
+	return d.translateError(d.retry(ctx, 1, func(ctx context.Context) error {
+		r, err := d.client.Txn(ctx).If(d.valueIs(keyOwner, owner(lease))).Then(d.put(keyNotice, string(text))).Commit()
 		if err != nil || r.Succeeded {
 			return err
 		}
-		have, _, err := d.readLease(ctx)
+		stored, _, err := d.readLease(ctx)
 		if err != nil {
 			return err
 		}
-		if err := have.Fence(lease); err != nil {
+		if err := stored.Fence(lease); err != nil {
 			return err
 		}
-		return errAgain
+		return errRetry
 	}))
 }
 
@@ -138,38 +138,38 @@ func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) err
 func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) (store.Lease, uint64, error) {
 	var next store.Lease
 	var nextRev uint64
-	err := d.persist(ctx, 1, func(ctx context.Context) error {
-		have, at, err := d.readLease(ctx)
+	err := d.retry(ctx, 1, func(ctx context.Context) error {
+		stored, modRev, err := d.readLease(ctx)
 		if err != nil {
 			return err
 		}
-		if next.Holder != "" && have.Fence(next) == nil {
+		if next.Holder != "" && stored.Fence(next) == nil {
 			return nil // an earlier attempt was applied
 		}
-		if err := have.Fence(lease); err != nil {
+		if err := stored.Fence(lease); err != nil {
 			return err
 		}
 		r, err := d.client.Get(ctx, d.prefix+keyRev)
 		if err != nil {
 			return err
 		}
-		now, err := strconv.ParseUint(string(r.Kvs[0].Value), 10, 64)
+		storedRev, err := strconv.ParseUint(string(r.Kvs[0].Value), 10, 64)
 		if err != nil {
-			return fmt.Errorf("read the database's revision: %w", err)
+			return fmt.Errorf("cannot parse the database revision: %w", err)
 		}
-		next, nextRev = have, max(now, rev)+1
-		next.Epoch = max(have.Epoch, epoch) + 1
+		next, nextRev = stored, max(storedRev, rev)+1
+		next.Epoch = max(stored.Epoch, epoch) + 1
 		text, err := json.Marshal(leaseValue(next))
 		if err != nil {
-			return fmt.Errorf("encode the lease: %w", err)
+			return fmt.Errorf("cannot encode the lease: %w", err)
 		}
-		t, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", at), d.is(keyRev, string(r.Kvs[0].Value))).
+		t, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", modRev), d.valueIs(keyRev, string(r.Kvs[0].Value))).
 			Then(d.put(keyLease, string(text)), d.put(keyOwner, owner(next)),
 				d.put(keyRev, strconv.FormatUint(nextRev, 10))).Commit()
 		if err == nil && !t.Succeeded {
-			return errAgain
+			return errRetry
 		}
 		return err
 	})
-	return next, nextRev, d.fault(err)
+	return next, nextRev, d.translateError(err)
 }

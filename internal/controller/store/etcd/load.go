@@ -16,15 +16,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// page is how many keys are read at a time.
-const page = 10_000
+// pageSize is the number of keys read per request.
+const pageSize = 10_000
 
 // Load implements store.Store.
 func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, loading)
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
 	snap, err := d.load(ctx)
-	return snap, d.fault(err)
+	return snap, d.translateError(err)
 }
 
 func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
@@ -33,31 +33,31 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		return snap, err
 	}
 	if snap.Rev, err = strconv.ParseUint(value(r.Responses[0]), 10, 64); err != nil {
-		return snap, fmt.Errorf("read the database's revision: %w", err)
+		return snap, fmt.Errorf("cannot parse the database revision: %w", err)
 	}
-	at := r.Header.Revision // everything is read as it was then
+	etcdRev := r.Header.Revision // read everything at this revision
 	changed := map[string][]byte{}
-	if waiting := value(r.Responses[1]); waiting != "" {
-		if changed, err = d.overlay(ctx, waiting, at); err != nil {
+	if pendingValue := value(r.Responses[1]); pendingValue != "" {
+		if changed, err = d.overlay(ctx, pendingValue, etcdRev); err != nil {
 			return snap, err
 		}
 	}
 	parts := map[string][]byte{}
-	if err := d.scan(ctx, dirPart, at, changed, func(key string, data []byte) { parts[key] = data }); err != nil {
+	if err := d.scan(ctx, dirPart, etcdRev, changed, func(key string, data []byte) { parts[key] = data }); err != nil {
 		return snap, err
 	}
-	known := map[string][]string{}
+	partKeys := map[string][]string{}
 	kinds := map[string]string{}
-	err = d.scan(ctx, dirObject, at, changed, func(key string, data []byte) {
-		rec, names, why := decode(key, data, parts)
-		if why != "" {
-			snap.Bad = append(snap.Bad, store.Bad{Kind: rec.Kind, Key: rec.Key, Why: why, Lost: true})
+	err = d.scan(ctx, dirObject, etcdRev, changed, func(key string, data []byte) {
+		rec, names, reason := decode(key, data, parts)
+		if reason != "" {
+			snap.Bad = append(snap.Bad, store.Bad{Kind: rec.Kind, Key: rec.Key, Reason: reason, Lost: true})
 			return
 		}
 		if len(names) > 0 {
-			known[key] = names
+			partKeys[key] = names
 		}
-		// Few kinds have many records each: their names are kept once.
+		// Intern the kind, because there are few kinds and many records.
 		if kind, ok := kinds[rec.Kind]; ok {
 			rec.Kind = kind
 		} else {
@@ -72,18 +72,18 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
 	})
 	d.mu.Lock()
-	d.parts = known
+	d.parts = partKeys
 	d.mu.Unlock()
 	return snap, nil
 }
 
-// overlay is what a pending batch makes of the keys; nil means that a key is deleted.
-func (d *DB) overlay(ctx context.Context, waiting string, at int64) (map[string][]byte, error) {
-	p, err := parsePending(waiting)
+// overlay returns the keys that a pending batch changes. A nil value means that the key is deleted.
+func (d *DB) overlay(ctx context.Context, pendingValue string, etcdRev int64) (map[string][]byte, error) {
+	p, err := parsePending(pendingValue)
 	if err != nil {
 		return nil, err
 	}
-	groups, err := d.staged(ctx, p, at)
+	groups, err := d.readStaged(ctx, p, etcdRev)
 	if err != nil {
 		return nil, err
 	}
@@ -96,18 +96,17 @@ func (d *DB) overlay(ctx context.Context, waiting string, at int64) (map[string]
 	return out, nil
 }
 
-// scan gives all keys of a folder as they were at a revision, with what a pending batch
-// changes.
-func (d *DB) scan(ctx context.Context, dir string, at int64, changed map[string][]byte, yield func(string, []byte)) error {
+// scan yields all keys under dir at the given etcd revision, with the changes of a pending batch applied.
+func (d *DB) scan(ctx context.Context, dir string, etcdRev int64, changed map[string][]byte, yield func(string, []byte)) error {
 	from, end := d.prefix+dir, clientv3.GetPrefixRangeEnd(d.prefix+dir)
 	for {
-		r, err := d.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(page), clientv3.WithRev(at))
+		r, err := d.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(pageSize), clientv3.WithRev(etcdRev))
 		if err != nil {
 			return err
 		}
 		for _, kv := range r.Kvs {
 			key := strings.TrimPrefix(string(kv.Key), d.prefix)
-			if _, other := changed[key]; !other {
+			if _, overridden := changed[key]; !overridden {
 				yield(key, kv.Value)
 			}
 		}
@@ -124,16 +123,17 @@ func (d *DB) scan(ctx context.Context, dir string, at int64, changed map[string]
 	return nil
 }
 
-// decode reads a record; why says what is wrong with it. names are the keys of its parts.
-func decode(key string, value []byte, parts map[string][]byte) (r store.Record, names []string, why string) {
-	place := strings.TrimPrefix(key, dirObject)
-	kind, name, _ := strings.Cut(place, "/")
+// decode parses a record and returns the keys of its parts. If the record is invalid, reason describes the
+// defect.
+func decode(key string, value []byte, parts map[string][]byte) (r store.Record, names []string, reason string) {
+	path := strings.TrimPrefix(key, dirObject)
+	kind, name, _ := strings.Cut(path, "/")
 	var err1, err2 error
 	r.Kind, err1 = url.PathUnescape(kind)
 	r.Key, err2 = url.PathUnescape(name)
 	head, data, ok := bytes.Cut(value, []byte("\n"))
 	if err1 != nil || err2 != nil || !ok {
-		return store.Record{Kind: kind, Key: name}, nil, "the key in etcd is none of a record's"
+		return store.Record{Kind: kind, Key: name}, nil, "the etcd key is not a valid record key"
 	}
 	rev, count, split := strings.Cut(string(head), " ")
 	n, err1 := strconv.ParseUint(rev, 10, 64)
@@ -141,13 +141,13 @@ func decode(key string, value []byte, parts map[string][]byte) (r store.Record, 
 		var total int
 		total, err2 = strconv.Atoi(count)
 		for i := range total {
-			part := fmt.Sprintf("%s%s/%s/%04d", dirPart, rev, place, i)
+			part := fmt.Sprintf("%s%s/%s/%04d", dirPart, rev, path, i)
 			names = append(names, part)
 			data = append(slices.Clip(data), parts[part]...)
 		}
 	}
 	if err1 != nil || err2 != nil || !json.Valid(data) {
-		return r, nil, "the value in etcd is none of a record's"
+		return r, nil, "the etcd value is not a valid record"
 	}
 	r.Rev, r.Data = n, data
 	return r, names, ""

@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
-func mustOpen(t testing.TB, from store.Source) *DB {
+func mustOpen(t testing.TB, src store.Source) *DB {
 	t.Helper()
-	d, err := Open(t.Context(), from, slog.New(slog.DiscardHandler))
+	d, err := Open(t.Context(), src, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -40,17 +40,17 @@ func TestStore(t *testing.T) {
 			return d
 		}
 	})
-	dbserver.Trouble{Server: s,
+	dbserver.FailureSuite{Server: s,
 		Open: func(t *testing.T) store.Store { return mustOpen(t, source(t)) },
-		Again: func(t *testing.T, addr string) store.Store {
+		OpenAt: func(t *testing.T, addr string) store.Store {
 			return mustOpen(t, store.Source{URL: Scheme + addr, Prefix: source(t).Prefix})
 		},
-		Commit: func(request []byte) bool { return bytes.Contains(request, []byte("/"+keyMark)) },
+		IsCommit: func(request []byte) bool { return bytes.Contains(request, []byte("/"+keyBatchID)) },
 	}.Run(t)
 }
 
-// TestUnfinishedBatch: a controller died between making a large batch valid and sorting it
-// into its keys. Who reads sees it all the same, and the next write finishes it.
+// TestUnfinishedBatch simulates a controller that dies between committing a large batch and expanding it.
+// Readers must see the batch anyway, and the next write must expand it.
 func TestUnfinishedBatch(t *testing.T) {
 	s := dbserver.Etcd(t)
 	d := mustOpen(t, store.Source{URL: Scheme + s.Addr})
@@ -66,18 +66,19 @@ func TestUnfinishedBatch(t *testing.T) {
 		changes = append(changes, store.Change{Kind: "k", Key: strconv.Itoa(i), Data: []byte(`"new"`)})
 	}
 	groups, _ := d.plan(2, changes)
-	b := batch{lease: l, base: 1, mark: "m", groups: groups}
+	b := batch{lease: l, base: 1, id: "m", groups: groups}
 	if err := d.stage(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
-	p := pending{Mark: b.mark, Groups: len(b.groups)}
-	if _, err := d.client.Txn(t.Context()).Then(d.put(keyRev, "2"), d.put(keyMark, b.mark), d.put(keyPending, p.String())).Commit(); err != nil {
+	p := pending{BatchID: b.id, Groups: len(b.groups)}
+	if _, err := d.client.Txn(t.Context()).Then(d.put(keyRev, "2"), d.put(keyBatchID, b.id), d.put(keyPending, p.String())).Commit(); err != nil {
 		t.Fatal(err)
 	}
 	want := func(rev uint64, records int) {
 		t.Helper()
 		snap, err := d.Load(t.Context())
-		if err != nil || snap.Rev != rev || len(snap.Records) != records || len(snap.Bad) > 0 {
+		matches := snap.Rev == rev && len(snap.Records) == records
+		if err != nil || !matches || len(snap.Bad) > 0 {
 			t.Fatalf("%d records at revision %d, bad: %v, %v; want %d at %d", len(snap.Records), snap.Rev, snap.Bad, err, records, rev)
 		}
 		for _, r := range snap.Records {
@@ -93,7 +94,7 @@ func TestUnfinishedBatch(t *testing.T) {
 	want(3, 2*maxOps)
 	r, err := d.client.Get(t.Context(), d.prefix+dirStaged, clientv3.WithPrefix())
 	if err != nil || len(r.Kvs) > 0 {
-		t.Errorf("%d staged keys are left, %v", len(r.Kvs), err)
+		t.Errorf("%d staged keys remain, %v", len(r.Kvs), err)
 	}
 }
 

@@ -2,28 +2,27 @@ package mem
 
 import "github.com/holdfast-storage/holdfast/internal/controller/store"
 
-// Fault is how one Apply goes wrong.
+// Fault describes how one call to Apply fails.
 type Fault struct {
 	Err error
-	// Written says that the write happened although the caller gets the error, as
-	// with a lost answer.
+	// Written means that the write is applied although the caller gets the error, as when a response is lost.
 	Written bool
 }
 
-// Inject makes the next writes that would succeed fail, one fault a write.
+// Inject queues faults. Each write that would otherwise succeed consumes one fault.
 func (d *Disk) Inject(faults ...Fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.faults = append(d.faults, faults...)
 }
 
-// Spoil makes a record unreadable, until it is written again.
-func (d *Disk) Spoil(kind, key, why string) {
+// Corrupt makes a record unreadable until it is written again.
+func (d *Disk) Corrupt(kind, key, reason string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	at := id{kind, key}
-	delete(d.records, at)
-	d.bad[at] = store.Bad{Kind: kind, Key: key, Why: why, Lost: true}
+	recID := id{kind, key}
+	delete(d.records, recID)
+	d.bad[recID] = store.Bad{Kind: kind, Key: key, Reason: reason, Lost: true}
 }
 
 func (d *Disk) nextFault() Fault {

@@ -1,8 +1,8 @@
-// Package mem is a store in memory, for tests and for trying things out. Nothing
-// survives the process.
+// Package mem implements an in-memory store for tests and experiments. Its content is lost when the process
+// exits.
 //
-// Invariant: it passes storetest, so what works on it works on a real database.
-// It must not be offered as a back end to keep a cluster's state in.
+// Invariant: it passes storetest, so code that works with it also works with a real database. It must not be
+// offered as a backend for a production cluster.
 package mem
 
 import (
@@ -20,7 +20,7 @@ import (
 
 type id struct{ kind, key string }
 
-// Disk is what outlives a store: open it again to play a restart.
+// Disk holds the data, which outlives a Store. Open it again to simulate a restart.
 type Disk struct {
 	mu      sync.Mutex
 	rev     uint64
@@ -31,7 +31,7 @@ type Disk struct {
 	faults  []Fault
 }
 
-// Store is an open store on a disk.
+// Store is an open handle to a Disk.
 type Store struct {
 	disk   *Disk
 	mu     sync.Mutex
@@ -40,25 +40,25 @@ type Store struct {
 
 var _ store.Shared = (*Store)(nil)
 
-// New makes an empty store on a disk of its own.
+// New returns an empty store on a new Disk.
 func New() *Store { return NewDisk().Open() }
 
-// NewDisk makes an empty disk.
+// NewDisk returns an empty Disk.
 func NewDisk() *Disk {
 	return &Disk{records: map[id]store.Record{}, bad: map[id]store.Bad{}}
 }
 
-// Open opens the disk, which may be open already: two controllers that share a
-// database are told apart by the lease alone.
+// Open returns a store on the disk, which may already be open. As with a shared database, only the lease
+// separates two controllers.
 func (d *Disk) Open() *Store { return &Store{disk: d} }
 
-// Disk is what the store is on.
+// Disk returns the store's Disk.
 func (s *Store) Disk() *Disk { return s.disk }
 
 // Load implements store.Store.
 func (s *Store) Load(ctx context.Context) (store.Snapshot, error) {
-	if err := s.ready(ctx); err != nil {
-		return store.Snapshot{}, fmt.Errorf("load database: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return store.Snapshot{}, fmt.Errorf("cannot load the database: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
@@ -82,12 +82,12 @@ func (s *Store) Load(ctx context.Context) (store.Snapshot, error) {
 
 // Apply implements store.Store.
 func (s *Store) Apply(ctx context.Context, lease store.Lease, base uint64, changes []store.Change) (uint64, error) {
-	if err := s.ready(ctx); err != nil {
-		return 0, fmt.Errorf("write to database: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return 0, fmt.Errorf("cannot write to the database: %w", err)
 	}
 	for _, c := range changes {
 		if err := store.CheckChange(c); err != nil {
-			return 0, fmt.Errorf("write to database: %w", err)
+			return 0, fmt.Errorf("cannot write to the database: %w", err)
 		}
 	}
 	d := s.disk
@@ -113,20 +113,20 @@ func (s *Store) Apply(ctx context.Context, lease store.Lease, base uint64, chang
 func (d *Disk) write(changes []store.Change) {
 	d.rev++
 	for _, c := range changes {
-		at := id{c.Kind, c.Key}
-		delete(d.bad, at)
+		recID := id{c.Kind, c.Key}
+		delete(d.bad, recID)
 		if c.Data == nil {
-			delete(d.records, at)
+			delete(d.records, recID)
 			continue
 		}
-		d.records[at] = store.Record{Kind: c.Kind, Key: c.Key, Rev: d.rev, Data: bytes.Clone(c.Data)}
+		d.records[recID] = store.Record{Kind: c.Kind, Key: c.Key, Rev: d.rev, Data: bytes.Clone(c.Data)}
 	}
 }
 
 // Lead implements store.Store.
 func (s *Store) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
-	if err := s.ready(ctx); err != nil {
-		return store.Lease{}, fmt.Errorf("take lease: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return store.Lease{}, fmt.Errorf("cannot acquire the lease: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
@@ -141,8 +141,8 @@ func (s *Store) Lead(ctx context.Context, holder string, now time.Time, ttl time
 
 // Resign implements store.Store.
 func (s *Store) Resign(ctx context.Context, lease store.Lease) error {
-	if err := s.ready(ctx); err != nil {
-		return fmt.Errorf("give lease back: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return fmt.Errorf("cannot release the lease: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
@@ -157,19 +157,19 @@ func (s *Store) Resign(ctx context.Context, lease store.Lease) error {
 
 // Leader implements store.Shared.
 func (s *Store) Leader(ctx context.Context) (store.Lease, []byte, error) {
-	if err := s.ready(ctx); err != nil {
-		return store.Lease{}, nil, fmt.Errorf("look who leads: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return store.Lease{}, nil, fmt.Errorf("cannot read the lease: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.lease, bytes.Clone(d.notice.Of(d.lease)), nil
+	return d.lease, bytes.Clone(d.notice.For(d.lease)), nil
 }
 
 // Announce implements store.Shared.
 func (s *Store) Announce(ctx context.Context, lease store.Lease, notice []byte) error {
-	if err := s.ready(ctx); err != nil {
-		return fmt.Errorf("announce: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return fmt.Errorf("cannot announce the leader: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
@@ -183,8 +183,8 @@ func (s *Store) Announce(ctx context.Context, lease store.Lease, notice []byte) 
 
 // Advance implements store.Shared.
 func (s *Store) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) (store.Lease, uint64, error) {
-	if err := s.ready(ctx); err != nil {
-		return store.Lease{}, 0, fmt.Errorf("advance the database: %w", err)
+	if err := s.checkOpen(ctx); err != nil {
+		return store.Lease{}, 0, fmt.Errorf("cannot advance the database: %w", err)
 	}
 	d := s.disk
 	d.mu.Lock()
@@ -205,7 +205,7 @@ func (s *Store) Close() error {
 	return nil
 }
 
-func (s *Store) ready(ctx context.Context) error {
+func (s *Store) checkOpen(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

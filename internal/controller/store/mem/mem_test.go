@@ -45,7 +45,7 @@ func TestInjectedFaults(t *testing.T) {
 	}
 }
 
-func TestSpoiltRecordIsReported(t *testing.T) {
+func TestCorruptRecordIsReported(t *testing.T) {
 	st := mem.New()
 	l, err := st.Lead(t.Context(), "a", time.Now(), time.Minute)
 	if err != nil {
@@ -54,10 +54,13 @@ func TestSpoiltRecordIsReported(t *testing.T) {
 	if _, err := st.Apply(t.Context(), l, 0, []store.Change{{Kind: "k", Key: "a", Data: []byte(`1`)}}); err != nil {
 		t.Fatal(err)
 	}
-	st.Disk().Spoil("k", "a", "bit rot")
+	st.Disk().Corrupt("k", "a", "bit rot")
 	snap, err := st.Load(t.Context())
-	if err != nil || len(snap.Records) != 0 || len(snap.Bad) != 1 || snap.Bad[0].Why != "bit rot" {
-		t.Errorf("load gave %+v (%v), want the one record as bad", snap, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(snap.Records) != 0 || len(snap.Bad) != 1 || snap.Bad[0].Reason != "bit rot" {
+		t.Errorf("Load = %+v (%v), want the record reported as bad", snap, err)
 	}
 }
 
@@ -67,6 +70,6 @@ func TestClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := st.Load(t.Context()); err == nil {
-		t.Error("a closed store was loaded")
+		t.Error("Load succeeded on a closed store")
 	}
 }

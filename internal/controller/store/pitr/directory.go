@@ -16,14 +16,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
-// The names of automatic backups. Other files in the directory are left alone.
+// The parts of the file name of an automatic backup. Other files in the directory are ignored.
 const (
 	prefix = "automatic-"
 	suffix = ".json"
 	layout = "20060102T150405Z"
 )
 
-// Directory is an Archive of files, which also has the change log.
+// Directory is an Archive that stores backups as files. It also contains the change log.
 type Directory string
 
 // List implements Archive.
@@ -45,13 +45,13 @@ func (d Directory) Remove(_ context.Context, at time.Time) error {
 	return d.trimChangeLog()
 }
 
-// trimChangeLog removes the changes from before the oldest backup.
+// trimChangeLog deletes the changes that precede the oldest backup.
 func (d Directory) trimChangeLog() error {
-	left, err := d.times()
-	if err != nil || len(left) == 0 {
+	remaining, err := d.times()
+	if err != nil || len(remaining) == 0 {
 		return err
 	}
-	return forgetChanges(string(d), left[0])
+	return deleteChangesBefore(string(d), remaining[0])
 }
 
 func (d Directory) path(at time.Time) string {
@@ -61,7 +61,7 @@ func (d Directory) path(at time.Time) string {
 func (d Directory) times() ([]time.Time, error) {
 	entries, err := os.ReadDir(string(d))
 	if err != nil {
-		return nil, fmt.Errorf("list the database backups: %w", err)
+		return nil, fmt.Errorf("cannot list the database backups: %w", err)
 	}
 	var out []time.Time
 	for _, e := range entries {
@@ -82,7 +82,7 @@ func (d Directory) times() ([]time.Time, error) {
 func (d Directory) ReadNewest(read func(io.Reader) (store.Snapshot, error)) (store.Snapshot, error) {
 	times, err := d.times()
 	for _, at := range slices.Backward(times) {
-		state, readErr := readCopy(d.path(at), read)
+		state, readErr := readBackup(d.path(at), read)
 		if readErr == nil {
 			return state, nil
 		}

@@ -11,16 +11,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// loading bounds how long reading everything may take.
-const loading = time.Minute
+// loadTimeout limits how long loading all records may take.
+const loadTimeout = time.Minute
 
 // Load implements store.Store.
 func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, loading)
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
 	snap, err := d.load(ctx)
 	if err != nil {
-		return store.Snapshot{}, d.fault(err)
+		return store.Snapshot{}, d.translateError(err)
 	}
 	slices.SortFunc(snap.Records, func(a, b store.Record) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
@@ -28,13 +28,13 @@ func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	return snap, nil
 }
 
-// load reads everything as it was at one moment.
+// load reads all records in one consistent snapshot.
 func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 	tx, err := d.sql.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true})
 	if err != nil {
 		return snap, err
 	}
-	defer func() { _ = tx.Rollback() }() // nothing was written
+	defer func() { _ = tx.Rollback() }() // read-only transaction
 	var st state
 	if err := d.readMeta(ctx, tx, metaState, "", &st); err != nil {
 		return snap, err
@@ -52,7 +52,7 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		if err := rows.Scan(&kind, &r.Key, &r.Rev, &r.Data); err != nil {
 			return snap, err
 		}
-		// Few kinds have many records each: their names are kept once.
+		// Intern the kind, because there are few kinds and many records.
 		name, known := kinds[string(kind)]
 		if !known {
 			name = string(kind)
@@ -60,7 +60,7 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		}
 		r.Kind = name
 		if !json.Valid(r.Data) {
-			snap.Bad = append(snap.Bad, store.Bad{Kind: r.Kind, Key: r.Key, Why: "the data of the row is not JSON", Lost: true})
+			snap.Bad = append(snap.Bad, store.Bad{Kind: r.Kind, Key: r.Key, Reason: "the data of the row is not valid JSON", Lost: true})
 			continue
 		}
 		snap.Records = append(snap.Records, r)

@@ -19,32 +19,32 @@ const (
 	metaNotice = "notice"
 )
 
-// state is how far the database is.
+// state holds the current revision of the database.
 type state struct {
 	Rev uint64 `json:"rev"`
-	// Mark is that of the batch that was written last, by which its writer knows it again.
-	Mark string `json:"mark,omitempty"`
+	// BatchID identifies the last batch written, so that its writer can recognize it on a retry.
+	BatchID string `json:"mark,omitempty"`
 }
 
-// leaseRow is the lease as stored; a free one has no holder.
+// leaseRow is the stored form of the lease. A free lease has no holder.
 type leaseRow struct {
 	Epoch  uint64    `json:"epoch"`
 	Holder string    `json:"holder,omitempty"`
 	Until  time.Time `json:"until,omitzero"`
 }
 
-// forWriting locks a row that is read, until the transaction ends.
-const forWriting = " FOR UPDATE"
+// lockExclusive locks the selected row until the transaction ends.
+const lockExclusive = " FOR UPDATE"
 
-// readMeta reads a row; lock is empty where others may change it meanwhile.
+// readMeta reads a row of the meta table. If lock is empty, the row is not locked.
 func (d *DB) readMeta(ctx context.Context, tx *sql.Tx, name, lock string, into any) error {
 	var value string
 	row := tx.QueryRowContext(ctx, d.bind("SELECT value FROM holdfast_meta WHERE name = ?"+lock), name)
 	if err := row.Scan(&value); err != nil {
-		return fmt.Errorf("read the database's %s: %w", name, err)
+		return fmt.Errorf("cannot read the database's %s: %w", name, err)
 	}
 	if err := json.Unmarshal([]byte(value), into); err != nil {
-		return fmt.Errorf("read the database's %s: %w", name, err)
+		return fmt.Errorf("cannot decode the database's %s: %w", name, err)
 	}
 	return nil
 }
@@ -52,10 +52,10 @@ func (d *DB) readMeta(ctx context.Context, tx *sql.Tx, name, lock string, into a
 func (d *DB) writeMeta(ctx context.Context, tx *sql.Tx, name string, v any) error {
 	value, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encode the database's %s: %w", name, err)
+		return fmt.Errorf("cannot encode the database's %s: %w", name, err)
 	}
 	if _, err := tx.ExecContext(ctx, d.bind("UPDATE holdfast_meta SET value = ? WHERE name = ?"), string(value), name); err != nil {
-		return fmt.Errorf("write the database's %s: %w", name, err)
+		return fmt.Errorf("cannot write the database's %s: %w", name, err)
 	}
 	return nil
 }
@@ -63,8 +63,8 @@ func (d *DB) writeMeta(ctx context.Context, tx *sql.Tx, name string, v any) erro
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
 	var next store.Lease
-	err := d.changeLease(ctx, func(have store.Lease) (_ store.Lease, err error) {
-		next, err = have.Next(holder, now, ttl)
+	err := d.changeLease(ctx, func(current store.Lease) (_ store.Lease, err error) {
+		next, err = current.Next(holder, now, ttl)
 		return next, err
 	})
 	if err != nil {
@@ -75,16 +75,16 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(have store.Lease) (store.Lease, error) { return have.Resigned(lease) })
+	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.Resigned(lease) })
 }
 
 func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
-	return d.fault(d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
-		var have leaseRow
-		if err := d.readMeta(ctx, tx, metaLease, forWriting, &have); err != nil {
+	return d.translateError(d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		var current leaseRow
+		if err := d.readMeta(ctx, tx, metaLease, lockExclusive, &current); err != nil {
 			return err
 		}
-		next, err := f(store.Lease(have))
+		next, err := f(store.Lease(current))
 		if err != nil {
 			return err
 		}
@@ -101,15 +101,15 @@ func (d *DB) Leader(ctx context.Context) (store.Lease, []byte, error) {
 		if err := d.readMeta(ctx, tx, metaNotice, "", &n); err != nil {
 			return err
 		}
-		// Read last, it is never older than the notice.
+		// Read the lease last, so that it is never older than the notice.
 		return d.readMeta(ctx, tx, metaLease, "", &l)
 	})
-	return store.Lease(l), n.Of(store.Lease(l)), d.fault(err)
+	return store.Lease(l), n.For(store.Lease(l)), d.translateError(err)
 }
 
 // Announce implements store.Shared.
 func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) error {
-	return d.fault(d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
+	return d.translateError(d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		if err := d.fence(ctx, tx, lease); err != nil {
 			return err
 		}
@@ -121,26 +121,26 @@ func (d *DB) Announce(ctx context.Context, lease store.Lease, notice []byte) err
 func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) (store.Lease, uint64, error) {
 	var st state
 	var l leaseRow
-	mark := rand.Text()
+	batchID := rand.Text()
 	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		st, l = state{}, leaseRow{}
-		if err := d.readMeta(ctx, tx, metaState, forWriting, &st); err != nil {
+		if err := d.readMeta(ctx, tx, metaState, lockExclusive, &st); err != nil {
 			return err
 		}
-		if err := d.readMeta(ctx, tx, metaLease, forWriting, &l); err != nil {
+		if err := d.readMeta(ctx, tx, metaLease, lockExclusive, &l); err != nil {
 			return err
 		}
-		if st.Mark == mark && l.Holder == lease.Holder {
+		if st.BatchID == batchID && l.Holder == lease.Holder {
 			return nil // an earlier attempt was applied
 		}
 		if err := store.Lease(l).Fence(lease); err != nil {
 			return err
 		}
-		st, l.Epoch = state{Rev: max(st.Rev, rev) + 1, Mark: mark}, max(l.Epoch, epoch)+1
+		st, l.Epoch = state{Rev: max(st.Rev, rev) + 1, BatchID: batchID}, max(l.Epoch, epoch)+1
 		if err := d.writeMeta(ctx, tx, metaState, st); err != nil {
 			return err
 		}
 		return d.writeMeta(ctx, tx, metaLease, l)
 	})
-	return store.Lease(l), st.Rev, d.fault(err)
+	return store.Lease(l), st.Rev, d.translateError(err)
 }

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,7 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// mariadb is the dialect of MariaDB and MySQL.
+// mariadb returns the dialect for MariaDB and MySQL.
 func mariadb() dialect {
 	return dialect{
 		product: "MariaDB or MySQL",
@@ -27,50 +28,49 @@ func mariadb() dialect {
 			"CREATE TABLE IF NOT EXISTS holdfast_meta (name VARCHAR(32) CHARACTER SET ascii NOT NULL PRIMARY KEY, value LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE=InnoDB",
 			"CREATE TABLE IF NOT EXISTS holdfast_object (id BINARY(32) NOT NULL PRIMARY KEY, kind BLOB NOT NULL, name BLOB NOT NULL, rev BIGINT NOT NULL, data LONGBLOB NOT NULL) ENGINE=InnoDB",
 		},
-		forKeeping: " LOCK IN SHARE MODE",
-		keep:       "INSERT IGNORE INTO holdfast_meta (name, value) VALUES (?, ?)",
+		lockShared: " LOCK IN SHARE MODE",
+		insertMeta: "INSERT IGNORE INTO holdfast_meta (name, value) VALUES (?, ?)",
 		put:        mysqlPut,
-		drop:       mysqlDrop,
+		drop:       mysqlDelete,
 		bind:       func(s string) string { return s },
-		judge:      judgeMySQL,
+		classify:   classifyMySQL,
 	}
 }
 
 func mysqlPut(ctx context.Context, tx *sql.Tx, rev uint64, changes []store.Change) error {
-	return portions(changes, func(part []store.Change) error {
-		args := make([]any, 0, 5*len(part))
-		for _, c := range part {
-			args = append(args, place(c), []byte(c.Kind), []byte(c.Key), int64(rev), c.Data)
+	return forEachChunk(changes, func(chunk []store.Change) error {
+		args := make([]any, 0, 5*len(chunk))
+		for _, c := range chunk {
+			args = append(args, rowID(c), []byte(c.Kind), []byte(c.Key), int64(rev), c.Data)
 		}
 		_, err := tx.ExecContext(ctx, "INSERT INTO holdfast_object (id, kind, name, rev, data) VALUES (?,?,?,?,?)"+
-			strings.Repeat(",(?,?,?,?,?)", len(part)-1)+" ON DUPLICATE KEY UPDATE rev = VALUES(rev), data = VALUES(data)", args...)
+			strings.Repeat(",(?,?,?,?,?)", len(chunk)-1)+" ON DUPLICATE KEY UPDATE rev = VALUES(rev), data = VALUES(data)", args...)
 		return err
 	})
 }
 
-func mysqlDrop(ctx context.Context, tx *sql.Tx, changes []store.Change) error {
-	return portions(changes, func(part []store.Change) error {
-		args := make([]any, 0, len(part))
-		for _, c := range part {
-			args = append(args, place(c))
+func mysqlDelete(ctx context.Context, tx *sql.Tx, changes []store.Change) error {
+	return forEachChunk(changes, func(chunk []store.Change) error {
+		args := make([]any, 0, len(chunk))
+		for _, c := range chunk {
+			args = append(args, rowID(c))
 		}
-		_, err := tx.ExecContext(ctx, "DELETE FROM holdfast_object WHERE id IN (?"+strings.Repeat(",?", len(part)-1)+")", args...)
+		_, err := tx.ExecContext(ctx, "DELETE FROM holdfast_object WHERE id IN (?"+strings.Repeat(",?", len(chunk)-1)+")", args...)
 		return err
 	})
 }
 
-// mysqlSource is a URL as JDBC has it, taken apart:
-// jdbc:mariadb://HOST[:PORT][,HOST…]/DATABASE?….
+// mysqlSource is a parsed JDBC URL of the form jdbc:mariadb://HOST[:PORT][,HOST…]/DATABASE?….
 type mysqlSource struct {
 	hosts    []string
 	database string
-	params   map[string]string // by names in lower case
+	params   map[string]string // keyed by lower-case name
 }
 
 func parseMySQL(text string) (mysqlSource, error) {
 	_, rest, ok := strings.Cut(text, "//")
 	if !ok {
-		return mysqlSource{}, errors.New("it has no host; write jdbc:mariadb://HOST/DATABASE")
+		return mysqlSource{}, errors.New("it has no host; use jdbc:mariadb://HOST/DATABASE")
 	}
 	hosts, path, _ := strings.Cut(rest, "/")
 	u, err := url.Parse("/" + path)
@@ -79,7 +79,7 @@ func parseMySQL(text string) (mysqlSource, error) {
 	}
 	out := mysqlSource{database: strings.TrimPrefix(u.Path, "/"), params: map[string]string{}}
 	if out.database == "" {
-		return out, errors.New("it names no database; write jdbc:mariadb://HOST/DATABASE")
+		return out, errors.New("it has no database name; use jdbc:mariadb://HOST/DATABASE")
 	}
 	for name, values := range u.Query() {
 		out.params[strings.ToLower(name)] = values[0]
@@ -93,35 +93,36 @@ func parseMySQL(text string) (mysqlSource, error) {
 	return out, nil
 }
 
-// encryption is what the URL's parameters ask for; the drivers of MariaDB and MySQL have
-// names of their own for the same.
-func (s mysqlSource) encryption() (*tls.Config, error) {
+// tlsConfig returns the TLS configuration that the URL's parameters request, or nil if they request none. The
+// MariaDB and MySQL drivers use different parameter names for the same settings.
+func (s mysqlSource) tlsConfig() (*tls.Config, error) {
 	mode := strings.ToLower(strings.ReplaceAll(s.params["sslmode"], "_", "-"))
-	wanted := s.params["usessl"] == "true" || s.params["requiressl"] == "true" || mode != "" && mode != "disable" && mode != "disabled"
+	modeEnablesTLS := !slices.Contains([]string{"", "disable", "disabled"}, mode)
+	wanted := s.params["usessl"] == "true" || s.params["requiressl"] == "true" || modeEnablesTLS
 	if !wanted {
 		return nil, nil
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
-	c.InsecureSkipVerify = mode == "trust" || mode == "required" || mode == "preferred" ||
+	c.InsecureSkipVerify = slices.Contains([]string{"trust", "required", "preferred"}, mode) ||
 		s.params["trustservercertificate"] == "true" || s.params["verifyservercertificate"] == "false"
 	if file := s.params["serversslcert"]; file != "" {
 		pem, err := os.ReadFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("read serverSslCert: %w", err)
+			return nil, fmt.Errorf("cannot read serverSslCert: %w", err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("serverSslCert: %s holds no certificate in PEM form", file)
+			return nil, fmt.Errorf("serverSslCert: %s contains no PEM certificate", file)
 		}
 	}
 	return c, nil
 }
 
-// servers are tried one after the other.
-type servers []driver.Connector
+// failoverConnector tries several servers in order.
+type failoverConnector []driver.Connector
 
-// Connect connects to the first server that answers.
-func (s servers) Connect(ctx context.Context) (driver.Conn, error) {
+// Connect connects to the first server that responds.
+func (s failoverConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	var errs []error
 	for _, c := range s {
 		conn, err := c.Connect(ctx)
@@ -133,37 +134,37 @@ func (s servers) Connect(ctx context.Context) (driver.Conn, error) {
 	return nil, errors.Join(errs...)
 }
 
-// Driver is what database/sql asks for.
-func (s servers) Driver() driver.Driver { return s[0].Driver() }
+// Driver implements driver.Connector.
+func (s failoverConnector) Driver() driver.Driver { return s[0].Driver() }
 
-func openMySQL(ctx context.Context, from store.Source) (*sql.DB, string, error) {
-	s, err := parseMySQL(from.URL)
+func openMySQL(ctx context.Context, src store.Source) (*sql.DB, string, error) {
+	s, err := parseMySQL(src.URL)
 	if err != nil {
 		return nil, "", err
 	}
-	encrypted := from.TLS
-	if encrypted == nil {
-		if encrypted, err = s.encryption(); err != nil {
+	tlsConf := src.TLS
+	if tlsConf == nil {
+		if tlsConf, err = s.tlsConfig(); err != nil {
 			return nil, "", err
 		}
 	}
 	config := func(host, database string) *mysql.Config {
 		c := mysql.NewConfig()
-		c.Net, c.Addr, c.DBName, c.TLS = "tcp", host, database, encrypted.Clone()
+		c.Net, c.Addr, c.DBName, c.TLS = "tcp", host, database, tlsConf.Clone()
 		c.User, c.Passwd = s.params["user"], s.params["password"]
-		if from.User != "" {
-			c.User, c.Passwd = from.User, from.Password
+		if src.User != "" {
+			c.User, c.Passwd = src.User, src.Password
 		}
 		c.InterpolateParams = true
-		c.Logger = &mysql.NopLogger{} // the errors come back as well
-		c.Timeout = Patience
-		// The server ends a session that does nothing, with all that it has locked.
+		c.Logger = &mysql.NopLogger{} // errors are also returned to the caller
+		c.Timeout = Timeout
+		// Have the server close idle sessions, which releases their locks.
 		c.Params = map[string]string{"wait_timeout": strconv.Itoa(int(idleSession.Seconds())), "innodb_lock_wait_timeout": "5",
 			"sql_mode": "'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'"}
 		return c
 	}
 	open := func(database string) (*sql.DB, error) {
-		var all servers
+		var all failoverConnector
 		for _, h := range s.hosts {
 			c, err := mysql.NewConnector(config(h, database))
 			if err != nil {
@@ -182,8 +183,8 @@ func openMySQL(ctx context.Context, from store.Source) (*sql.DB, string, error) 
 	return db, s.database + " at " + strings.Join(s.hosts, ","), err
 }
 
-// createDatabase makes the database where it is missing. Whether that was needed and has
-// worked is seen when it is opened.
+// createDatabase creates the database if it does not exist. A failure is detected when the database is
+// opened.
 func createDatabase(ctx context.Context, open func(string) (*sql.DB, error), name string) error {
 	db, err := open("")
 	if err != nil {
@@ -193,29 +194,29 @@ func createDatabase(ctx context.Context, open func(string) (*sql.DB, error), nam
 	return db.Close()
 }
 
-func judgeMySQL(err error) verdict {
+func classifyMySQL(err error) errorClass {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
 	if !ok {
 		if errors.Is(err, sql.ErrNoRows) {
-			return missing
+			return classNoTables
 		}
-		return unclear
+		return classUnknown
 	}
 	switch e.Number {
 	case 1146:
-		return missing
+		return classNoTables
 	case 1021, 1114:
-		return full
+		return classFull
 	case 1290, 1792, 1836:
-		return readOnly
+		return classReadOnly
 	case 1049:
-		return noDatabase
+		return classNoDatabase
 	case 1044, 1045, 1142, 1143, 1227, 1698, 3159:
-		return denied
-	// Too many connections, shutting down, deadlocks and locks that were waited for too long,
-	// a member of a cluster that is not ready.
+		return classDenied
+	// Too many connections, shutdown in progress, deadlock, lock wait timeout, or a cluster member that is
+	// not ready.
 	case 1040, 1047, 1053, 1077, 1203, 1205, 1213, 1226, 1927, 3024:
-		return busy
+		return classBusy
 	}
-	return other
+	return classOther
 }

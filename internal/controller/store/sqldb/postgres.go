@@ -19,23 +19,23 @@ func postgres() dialect {
 	return dialect{
 		product: "PostgreSQL",
 		schema: []string{
-			// Two that make the same table at the same time would get in each other's way.
+			// Serialize table creation, because concurrent CREATE TABLE statements conflict.
 			"SELECT pg_advisory_xact_lock(7236087114)",
 			"CREATE TABLE IF NOT EXISTS holdfast_meta (name text PRIMARY KEY, value text NOT NULL)",
 			"CREATE TABLE IF NOT EXISTS holdfast_object (id bytea PRIMARY KEY, kind bytea NOT NULL, name bytea NOT NULL, rev bigint NOT NULL, data bytea NOT NULL)",
 		},
 		isolation:  sql.LevelReadCommitted,
-		forKeeping: " FOR SHARE",
-		keep:       "INSERT INTO holdfast_meta (name, value) VALUES (?, ?) ON CONFLICT DO NOTHING",
+		lockShared: " FOR SHARE",
+		insertMeta: "INSERT INTO holdfast_meta (name, value) VALUES (?, ?) ON CONFLICT DO NOTHING",
 		put:        postgresPut,
-		drop:       postgresDrop,
-		bind:       numbered,
-		judge:      judgePostgres,
+		drop:       postgresDelete,
+		bind:       numberPlaceholders,
+		classify:   classifyPostgres,
 	}
 }
 
-// numbered turns the placeholders ? into $1, $2 and so on.
-func numbered(statement string) string {
+// numberPlaceholders replaces the ? placeholders with $1, $2 and so on.
+func numberPlaceholders(statement string) string {
 	var b strings.Builder
 	for i := 1; ; i++ {
 		before, after, more := strings.Cut(statement, "?")
@@ -49,10 +49,10 @@ func numbered(statement string) string {
 }
 
 func postgresPut(ctx context.Context, tx *sql.Tx, rev uint64, changes []store.Change) error {
-	return portions(changes, func(part []store.Change) error {
+	return forEachChunk(changes, func(chunk []store.Change) error {
 		var ids, kinds, names, data [][]byte
-		for _, c := range part {
-			ids, kinds = append(ids, place(c)), append(kinds, []byte(c.Kind))
+		for _, c := range chunk {
+			ids, kinds = append(ids, rowID(c)), append(kinds, []byte(c.Kind))
 			names, data = append(names, []byte(c.Key)), append(data, c.Data)
 		}
 		_, err := tx.ExecContext(ctx, `INSERT INTO holdfast_object (id, kind, name, rev, data)
@@ -63,32 +63,32 @@ func postgresPut(ctx context.Context, tx *sql.Tx, rev uint64, changes []store.Ch
 	})
 }
 
-func postgresDrop(ctx context.Context, tx *sql.Tx, changes []store.Change) error {
-	return portions(changes, func(part []store.Change) error {
+func postgresDelete(ctx context.Context, tx *sql.Tx, changes []store.Change) error {
+	return forEachChunk(changes, func(chunk []store.Change) error {
 		var ids [][]byte
-		for _, c := range part {
-			ids = append(ids, place(c))
+		for _, c := range chunk {
+			ids = append(ids, rowID(c))
 		}
 		_, err := tx.ExecContext(ctx, "DELETE FROM holdfast_object WHERE id = ANY($1::bytea[])", ids)
 		return err
 	})
 }
 
-// postgresParameters are the names of JDBC's URL parameters that have a meaning here, and
-// what the driver calls them. The others tune the Java driver.
+// postgresParameters maps the supported JDBC URL parameters to the driver's parameter names. Other parameters
+// only tune the Java driver and are ignored.
 var postgresParameters = map[string]string{
 	"user": "user", "password": "password", "sslmode": "sslmode", "sslrootcert": "sslrootcert", "sslcert": "sslcert",
 	"sslkey": "sslkey", "sslpassword": "sslpassword", "currentSchema": "search_path", "ApplicationName": "application_name",
 	"connectTimeout": "connect_timeout",
 }
 
-// postgresURL translates a URL as JDBC has it: jdbc:postgresql://HOST[:PORT][,HOST…]/DATABASE?….
-func postgresURL(from store.Source) (string, error) {
-	rest := strings.TrimPrefix(from.URL, "jdbc:postgresql:")
+// postgresURL translates a JDBC URL of the form jdbc:postgresql://HOST[:PORT][,HOST…]/DATABASE?….
+func postgresURL(src store.Source) (string, error) {
+	rest := strings.TrimPrefix(src.URL, "jdbc:postgresql:")
 	if !strings.HasPrefix(rest, "//") {
 		rest = "//localhost/" + strings.TrimPrefix(rest, "/")
 	}
-	// url.Parse knows no list of hosts.
+	// url.Parse does not support a list of hosts.
 	hosts, path, _ := strings.Cut(strings.TrimPrefix(rest, "//"), "/")
 	u, err := url.Parse("/" + path)
 	if err != nil {
@@ -100,76 +100,76 @@ func postgresURL(from store.Source) (string, error) {
 			q.Set(name, v)
 		}
 	}
-	if q.Get("sslmode") == "" && strings.EqualFold(given.Get("ssl"), "true") || from.TLS != nil {
+	if q.Get("sslmode") == "" && strings.EqualFold(given.Get("ssl"), "true") || src.TLS != nil {
 		q.Set("sslmode", "verify-full")
 	}
-	if from.User != "" {
-		q.Set("user", from.User)
+	if src.User != "" {
+		q.Set("user", src.User)
 	}
-	if from.Password != "" {
-		q.Set("password", from.Password)
+	if src.Password != "" {
+		q.Set("password", src.Password)
 	}
-	// Of several servers the one that takes writes is wanted.
+	// If several servers are listed, connect to the writable server.
 	q.Set("target_session_attrs", "read-write")
 	if !strings.Contains(hosts, ",") {
-		q.Del("target_session_attrs") // a plain error says more
+		q.Del("target_session_attrs") // with a single server, the plain error is clearer
 	}
 	return "postgres://" + hosts + u.EscapedPath() + "?" + q.Encode(), nil
 }
 
-func openPostgres(from store.Source) (*sql.DB, string, error) {
-	text, err := postgresURL(from)
+func openPostgres(src store.Source) (*sql.DB, string, error) {
+	text, err := postgresURL(src)
 	if err != nil {
 		return nil, "", err
 	}
 	c, err := pgx.ParseConfig(text)
 	if err != nil {
-		// The error has the URL with the password in it.
+		// Do not return the error, which contains the URL with the password.
 		return nil, "", errors.New("it cannot be parsed")
 	}
-	if from.TLS != nil {
-		c.TLSConfig = from.TLS.Clone()
+	if src.TLS != nil {
+		c.TLSConfig = src.TLS.Clone()
 		c.TLSConfig.ServerName = c.Host
 		for _, f := range c.Fallbacks {
-			f.TLSConfig = from.TLS.Clone()
+			f.TLSConfig = src.TLS.Clone()
 			f.TLSConfig.ServerName = f.Host
 		}
 	}
-	where := fmt.Sprintf("%s at %s:%d", c.Database, c.Host, c.Port)
-	return stdlib.OpenDB(*c, stdlib.OptionAfterConnect(greetPostgres)), where, nil
+	name := fmt.Sprintf("%s at %s:%d", c.Database, c.Host, c.Port)
+	return stdlib.OpenDB(*c, stdlib.OptionAfterConnect(initPostgresSession)), name, nil
 }
 
-// greetPostgres sets the session's limits. A commit must be on disk when it is answered,
-// whatever the server is set to.
-func greetPostgres(ctx context.Context, c *pgx.Conn) error {
+// initPostgresSession sets the session's timeouts. It also enables synchronous commits regardless of the
+// server's configuration, because an acknowledged commit must be on disk.
+func initPostgresSession(ctx context.Context, c *pgx.Conn) error {
 	_, err := c.Exec(ctx, fmt.Sprintf(`SET idle_in_transaction_session_timeout = %d; SET lock_timeout = %d;
 		SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'`,
-		idleSession.Milliseconds(), Patience.Milliseconds()), pgx.QueryExecModeSimpleProtocol)
+		idleSession.Milliseconds(), Timeout.Milliseconds()), pgx.QueryExecModeSimpleProtocol)
 	return err
 }
 
-func judgePostgres(err error) verdict {
+func classifyPostgres(err error) errorClass {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		if errors.Is(err, sql.ErrNoRows) {
-			return missing
+			return classNoTables
 		}
-		return unclear
+		return classUnknown
 	}
 	switch code := e.Code; {
 	case code == "42P01", code == "3F000":
-		return missing
+		return classNoTables
 	case code == "53100":
-		return full
+		return classFull
 	case code == "25006":
-		return readOnly
+		return classReadOnly
 	case code == "3D000":
-		return noDatabase
+		return classNoDatabase
 	case code == "42501", strings.HasPrefix(code, "28"):
-		return denied
-	// Starting or stopping, too many connections, deadlocks, sessions that were ended.
+		return classDenied
+	// Startup or shutdown in progress, too many connections, deadlock, or a terminated session.
 	case strings.HasPrefix(code, "57P"), strings.HasPrefix(code, "40"), strings.HasPrefix(code, "08"), code == "53300", code == "55P03", code == "25P03", code == "57014":
-		return busy
+		return classBusy
 	}
-	return other
+	return classOther
 }

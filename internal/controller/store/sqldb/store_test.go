@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
-func mustOpen(t testing.TB, from store.Source) *DB {
+func mustOpen(t testing.TB, src store.Source) *DB {
 	t.Helper()
-	d, err := Open(t.Context(), from, slog.New(slog.DiscardHandler))
+	d, err := Open(t.Context(), src, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -23,27 +23,27 @@ func mustOpen(t testing.TB, from store.Source) *DB {
 	return d
 }
 
-// empty opens a database without what earlier tests have left.
-func empty(t testing.TB, from store.Source) *DB {
+// openEmpty opens the database after dropping the tables left by earlier tests.
+func openEmpty(t testing.TB, src store.Source) *DB {
 	t.Helper()
-	d := mustOpen(t, from)
+	d := mustOpen(t, src)
 	for _, s := range []string{"DROP TABLE holdfast_object", "DROP TABLE holdfast_meta"} {
 		if _, err := d.sql.ExecContext(t.Context(), s); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return mustOpen(t, from)
+	return mustOpen(t, src)
 }
 
-func suite(t *testing.T, from store.Source) {
+func runSuite(t *testing.T, src store.Source) {
 	t.Run("store", func(t *testing.T) {
 		storetest.Run(t, func(t *testing.T) (store.Store, func() store.Store) {
-			d := empty(t, from)
+			d := openEmpty(t, src)
 			return d, func() store.Store {
 				if err := d.Close(); err != nil {
 					t.Fatalf("close: %v", err)
 				}
-				d = mustOpen(t, from)
+				d = mustOpen(t, src)
 				return d
 			}
 		})
@@ -53,20 +53,20 @@ func suite(t *testing.T, from store.Source) {
 func TestPostgres(t *testing.T) {
 	t.Parallel()
 	s := dbserver.Postgres(t)
-	from := store.Source{URL: "jdbc:postgresql://" + s.Addr + "/postgres", User: "holdfast", Password: "secret"}
-	suite(t, from)
-	trouble(t, s, from)
+	src := store.Source{URL: "jdbc:postgresql://" + s.Addr + "/postgres", User: "holdfast", Password: "secret"}
+	runSuite(t, src)
+	testFailures(t, s, src)
 	t.Run("certificates instead of a password", func(t *testing.T) {
-		certificates(t, s.Dir)
+		writeCertificates(t, s.Dir)
 		s.Kill()
 		s.Configure("data/postgresql.auto.conf", "ssl = on\nssl_ca_file = '../ca.pem'\nssl_cert_file = '../server.pem'\nssl_key_file = '../server.key'\n")
 		s.Configure("data/pg_hba.conf", "hostssl all all 127.0.0.1/32 cert\n")
 		s.Start()
 		secured := clientTLS(t, s.Dir)
-		secured.URL = from.URL
-		empty(t, secured)
-		if _, err := Open(t.Context(), from, slog.New(slog.DiscardHandler)); err == nil {
-			t.Error("the server lets in who shows no certificate, so this test shows nothing")
+		secured.URL = src.URL
+		openEmpty(t, secured)
+		if _, err := Open(t.Context(), src, slog.New(slog.DiscardHandler)); err == nil {
+			t.Error("the server accepts clients without a certificate, so this test proves nothing")
 		}
 	})
 }
@@ -74,9 +74,9 @@ func TestPostgres(t *testing.T) {
 func TestMariaDB(t *testing.T) {
 	t.Parallel()
 	s := dbserver.MariaDB(t)
-	from := store.Source{URL: "jdbc:mariadb://" + s.Addr + "/LINSTOR?createDatabaseIfNotExist=true", User: "holdfast", Password: "secret"}
-	suite(t, from)
-	trouble(t, s, from)
+	src := store.Source{URL: "jdbc:mariadb://" + s.Addr + "/LINSTOR?createDatabaseIfNotExist=true", User: "holdfast", Password: "secret"}
+	runSuite(t, src)
+	testFailures(t, s, src)
 }
 
 func BenchmarkPostgres(b *testing.B) {

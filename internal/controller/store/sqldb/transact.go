@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -15,30 +16,29 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// transact runs f in a transaction, again and again while the server cannot be reached or
-// has given it up. f must see for itself whether an earlier try was stored after all: the
-// answer to a commit may have been lost. store.ErrUnknownOutcome says that this is not
-// known in the end.
+// transact runs f in a transaction, and retries while the server is unreachable or aborts the transaction.
+// The response to a commit may be lost, so f must detect whether an earlier attempt was committed. If that
+// remains unknown, transact returns store.ErrUnknownOutcome.
 func (d *DB) transact(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
-	ctx, cancel := context.WithTimeout(ctx, d.patience)
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	doubt := false
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		err := d.once(ctx, f)
+	unconfirmed := false
+	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
+		err := d.attempt(ctx, f)
 		if err == nil {
 			return nil
 		}
 		// Even an error from the server, such as a shutdown, can follow a durable commit.
 		if _, ok := errors.AsType[commitError](err); ok {
-			doubt = true
+			unconfirmed = true
 		}
-		if !d.passing(err) {
-			return store.Outcome(err, doubt)
+		if !d.isRetryable(err) {
+			return store.Outcome(err, unconfirmed)
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(backoff):
 		case <-ctx.Done():
-			return store.Outcome(err, doubt)
+			return store.Outcome(err, unconfirmed)
 		}
 	}
 }
@@ -48,13 +48,13 @@ type commitError struct{ error }
 
 func (e commitError) Unwrap() error { return e.error }
 
-func (d *DB) once(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
+func (d *DB) attempt(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
 	tx, err := d.sql.BeginTx(ctx, &sql.TxOptions{Isolation: d.isolation})
 	if err != nil {
 		return err
 	}
 	if err := f(ctx, tx); err != nil {
-		// The server gives up what is not committed, also if it does not hear of this.
+		// The server discards an uncommitted transaction even if the rollback does not reach it.
 		_ = tx.Rollback()
 		return err
 	}
@@ -64,16 +64,22 @@ func (d *DB) once(ctx context.Context, f func(context.Context, *sql.Tx) error) e
 	return nil
 }
 
-// passing tells whether it may help to try again.
-func (d *DB) passing(err error) bool {
+// isRetryable reports whether retrying after err may succeed.
+func (d *DB) isRetryable(err error) bool {
 	if errors.Is(err, context.Canceled) {
 		return false
 	}
-	if v := d.judge(err); v != unclear {
-		return v == busy
+	if class := d.classify(err); class != classUnknown {
+		return class == classBusy
 	}
 	_, network := errors.AsType[net.Error](err)
 	_, commit := errors.AsType[commitError](err)
-	return network || commit || errors.Is(err, mysql.ErrInvalidConn) || pgconn.SafeToRetry(err) || errors.Is(err, pgconn.ErrConnClosed) || errors.Is(err, driver.ErrBadConn) || errors.Is(err, sql.ErrConnDone) || errors.Is(err, io.EOF) ||
-		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded)
+	if network || commit || pgconn.SafeToRetry(err) {
+		return true
+	}
+	connectionErrors := []error{
+		mysql.ErrInvalidConn, pgconn.ErrConnClosed, driver.ErrBadConn, sql.ErrConnDone,
+		io.EOF, io.ErrUnexpectedEOF, context.DeadlineExceeded,
+	}
+	return slices.ContainsFunc(connectionErrors, func(target error) bool { return errors.Is(err, target) })
 }

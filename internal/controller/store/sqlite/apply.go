@@ -13,17 +13,17 @@ import (
 func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes []store.Change) (uint64, error) {
 	for _, ch := range changes {
 		if err := store.CheckChange(ch); err != nil {
-			return 0, fmt.Errorf("write to database: %w", err)
+			return 0, fmt.Errorf("cannot write to the database: %w", err)
 		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ready(ctx); err != nil {
+	if err := d.ensureReady(ctx); err != nil {
 		return 0, err
 	}
 	d.loaded = nil
-	err := d.conn.write(ctx, func(steady context.Context) error {
-		st, err := d.conn.fence(steady, lease, base)
+	err := d.conn.write(ctx, func(txCtx context.Context) error {
+		st, err := d.conn.fence(txCtx, lease, base)
 		if err != nil {
 			return err
 		}
@@ -32,26 +32,26 @@ func (d *DB) Apply(ctx context.Context, lease store.Lease, base uint64, changes 
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			if err := d.conn.change(steady, &st, ch); err != nil {
-				return fmt.Errorf("write %s record %q: %w", ch.Kind, ch.Key, err)
+			if err := d.conn.change(txCtx, &st, ch); err != nil {
+				return fmt.Errorf("cannot write %s record %q: %w", ch.Kind, ch.Key, err)
 			}
 		}
-		return d.conn.writeMeta(steady, metaState, st)
+		return d.conn.writeMeta(txCtx, metaState, st)
 	})
 	if err != nil {
-		return 0, d.failed(err)
+		return 0, d.handleWriteError(err)
 	}
 	d.lock.mark(base+1, lease.Epoch)
 	return base + 1, nil
 }
 
-// fence refuses a writer that does not lead, or does not know the last revision.
+// fence returns an error unless the writer holds the lease and base is the current revision.
 func (c *conn) fence(ctx context.Context, lease store.Lease, base uint64) (state, error) {
-	known, err := readLease(ctx, c)
+	stored, err := readLease(ctx, c)
 	if err != nil {
 		return state{}, err
 	}
-	if err := known.Fence(lease); err != nil {
+	if err := stored.Fence(lease); err != nil {
 		return state{}, err
 	}
 	st, err := readState(ctx, c)
@@ -64,7 +64,7 @@ func (c *conn) fence(ctx context.Context, lease store.Lease, base uint64) (state
 	return st, nil
 }
 
-// change writes or deletes one row and keeps the state in step.
+// change writes or deletes one row and updates st accordingly.
 func (c *conn) change(ctx context.Context, st *state, ch store.Change) error {
 	var old int64
 	switch err := c.getSum.QueryRowContext(ctx, ch.Kind, ch.Key).Scan(&old); {
@@ -83,7 +83,7 @@ func (c *conn) change(ctx context.Context, st *state, ch store.Change) error {
 	return c.insert(ctx, st, store.Record{Kind: ch.Kind, Key: ch.Key, Rev: st.Rev, Data: ch.Data})
 }
 
-// insert writes a row that replaces nothing the state counts.
+// insert writes a row and adds it to st. If the row replaces another, that row must not be counted in st.
 func (c *conn) insert(ctx context.Context, st *state, r store.Record) error {
 	sum := c.sum.object(r.Kind, r.Key, r.Rev, r.Data)
 	st.Rows++

@@ -18,30 +18,29 @@ const (
 	backupAge   = 24 * time.Hour
 )
 
-// backup makes a copy when the newest is older than a day, and removes those
-// beyond the kept number. It is made only of a database that has just been read
-// completely, so a damaged one never displaces a good copy. That it fails is no
-// reason not to start.
+// backup creates a backup if the newest one is more than a day old, and deletes all but the newest
+// backupsKept. Only a database that has just been read completely is backed up, so a damaged database never
+// displaces a valid backup. A failed backup does not prevent startup.
 func (d *DB) backup(ctx context.Context) {
-	have := d.backups()
+	existing := d.backups()
 	if d.loaded == nil || d.loaded.Rev == 0 {
 		return
 	}
-	if len(have) > 0 {
-		if made, err := ageOf(have[0]); err == nil && d.opt.now().Sub(made) < backupAge {
+	if len(existing) > 0 {
+		if created, err := timestampOf(existing[0]); err == nil && d.opt.now().Sub(created) < backupAge {
 			return
 		}
 	}
-	if len(d.did) > 0 && len(have) > 0 {
-		return // the copy from before the damage is worth more than one after it
+	if len(d.repairs) > 0 && len(existing) > 0 {
+		return // a backup from before the damage is more valuable than a new one
 	}
 	if _, err := d.copyTo(ctx, "backup"); err != nil {
 		d.log.WarnContext(ctx, "database backup failed", "path", d.path, "err", err)
 		return
 	}
-	for _, old := range d.backups()[min(backupsKept, len(have)+1):] {
+	for _, old := range d.backups()[min(backupsKept, len(existing)+1):] {
 		if err := os.Remove(old); err != nil {
-			d.log.WarnContext(ctx, "old database backup stays", "path", old, "err", err)
+			d.log.WarnContext(ctx, "failed to delete an old database backup", "path", old, "err", err)
 		}
 	}
 }
@@ -49,17 +48,17 @@ func (d *DB) backup(ctx context.Context) {
 // backups lists the backups, newest first.
 func (d *DB) backups() []string { return siblings(d.path, "backup") }
 
-// siblings lists the files <db>.<what>-<time>, newest first.
-func siblings(path, what string) []string {
+// siblings lists the files named <db>.<label>-<time>, newest first.
+func siblings(path, label string) []string {
 	entries, err := os.ReadDir(filepath.Dir(path))
 	if err != nil {
 		return nil
 	}
-	prefix := filepath.Base(path) + "." + what + "-"
+	prefix := filepath.Base(path) + "." + label + "-"
 	var out []string
 	for _, e := range entries {
 		if stamped, ok := strings.CutPrefix(e.Name(), prefix); ok {
-			if _, err := time.Parse(stamp, stamped); err == nil {
+			if _, err := time.Parse(timestampLayout, stamped); err == nil {
 				out = append(out, filepath.Join(filepath.Dir(path), e.Name()))
 			}
 		}
@@ -69,18 +68,18 @@ func siblings(path, what string) []string {
 	return out
 }
 
-// CopyTo writes a consistent copy <db>.<what>-<time> and answers its name.
-func (d *DB) CopyTo(ctx context.Context, what string) (string, error) {
+// CopyTo writes a consistent copy of the database to <db>.<label>-<time> and returns the file name.
+func (d *DB) CopyTo(ctx context.Context, label string) (string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ready(ctx); err != nil {
+	if err := d.ensureReady(ctx); err != nil {
 		return "", err
 	}
-	return d.copyTo(ctx, what)
+	return d.copyTo(ctx, label)
 }
 
-func (d *DB) copyTo(ctx context.Context, what string) (string, error) {
-	name := fmt.Sprintf("%s.%s-%s", d.path, what, d.opt.now().UTC().Format(stamp))
+func (d *DB) copyTo(ctx context.Context, label string) (string, error) {
+	name := fmt.Sprintf("%s.%s-%s", d.path, label, d.opt.now().UTC().Format(timestampLayout))
 	part := name + ".part"
 	err := errors.Join(removeDB(part), touch(part))
 	if err == nil {

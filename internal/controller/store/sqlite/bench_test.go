@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-// BenchmarkSQLite compares with the other back ends.
+// BenchmarkSQLite runs the benchmark shared by all backends.
 func BenchmarkSQLite(b *testing.B) {
 	storetest.Bench(b, mustOpen(b, filepath.Join(b.TempDir(), "holdfast.db")))
 }
@@ -64,13 +64,13 @@ func BenchmarkLoad60k(b *testing.B) {
 	}
 }
 
-// BenchmarkOpen60k is a start: examine, open and the first Load.
+// BenchmarkOpen60k measures a startup: examining the file, opening it, and the first Load.
 func BenchmarkOpen60k(b *testing.B) {
 	d, _ := benchDB(b)
 	path := d.path
 	mustClose(b, d)
 	for b.Loop() {
-		d, err := Open(b.Context(), path, quiet())
+		d, err := Open(b.Context(), path, discardLogger())
 		if err != nil {
 			b.Fatal(err)
 		}

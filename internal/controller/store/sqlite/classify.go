@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// code is SQLite's result code of an error, 0 if it is none of SQLite's.
-func code(err error) int {
+// resultCode returns the SQLite result code of an error, or 0 if it is not an SQLite error.
+func resultCode(err error) int {
 	var e *sqlite.Error
 	if !errors.As(err, &e) {
 		return 0
@@ -20,32 +20,32 @@ func code(err error) int {
 	return e.Code()
 }
 
-func primary(err error) int { return code(err) & 0xff }
+func primaryCode(err error) int { return resultCode(err) & 0xff }
 
-// classify turns an error of a write into the port's errors.
+// classify converts a write error to the errors of package store.
 func classify(err error) error {
-	var commit errCommit
-	switch p := primary(err); {
+	var commit commitError
+	switch p := primaryCode(err); {
 	case err == nil:
 		return nil
 	case p == lib.SQLITE_FULL, errors.Is(err, syscall.ENOSPC):
 		return fmt.Errorf("%w: %w", store.ErrFull, err)
-	case p == lib.SQLITE_IOERR && (errors.As(err, &commit) || !beforeCommit(code(err))):
+	case p == lib.SQLITE_IOERR && (errors.As(err, &commit) || !isReadError(resultCode(err))):
 		return fmt.Errorf("%w: %w", store.ErrUnknownOutcome, err)
 	default:
 		return err
 	}
 }
 
-// beforeCommit tells I/O errors that cannot be those of a commit.
-func beforeCommit(c int) bool {
+// isReadError reports whether an I/O result code is from a read, and therefore cannot be from a commit.
+func isReadError(c int) bool {
 	return c == lib.SQLITE_IOERR_READ || c == lib.SQLITE_IOERR_SHORT_READ
 }
 
-// damaged tells whether an error of reading means that the file is damaged, so
-// that salvage helps, rather than that it cannot be reached.
-func damaged(err error) bool {
-	switch primary(err) {
+// isCorruption reports whether a read error means that the file is damaged and can be salvaged, as opposed to
+// being inaccessible.
+func isCorruption(err error) bool {
+	switch primaryCode(err) {
 	case 0:
 		return errors.Is(err, errBadMeta)
 	case lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB, lib.SQLITE_ERROR, lib.SQLITE_SCHEMA, lib.SQLITE_FORMAT,
@@ -53,8 +53,8 @@ func damaged(err error) bool {
 		lib.SQLITE_NOTFOUND, lib.SQLITE_INTERNAL, lib.SQLITE_PROTOCOL:
 		return true
 	case lib.SQLITE_IOERR:
-		c := code(err)
-		return beforeCommit(c) || c == lib.SQLITE_IOERR_DATA || c == lib.SQLITE_IOERR_CORRUPTFS
+		c := resultCode(err)
+		return isReadError(c) || c == lib.SQLITE_IOERR_DATA || c == lib.SQLITE_IOERR_CORRUPTFS
 	}
 	return false
 }

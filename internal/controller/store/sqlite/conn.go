@@ -10,21 +10,21 @@ import (
 	_ "modernc.org/sqlite" // the driver
 )
 
-// pageSize of every database made here. A damaged header cannot tell its own.
+// pageSize is the page size of every database that this package creates. It is fixed because it cannot be
+// read from a damaged header.
 const pageSize = 4096
 
-// conn is the one connection of a store, with its prepared statements. It is not
-// safe for concurrent use.
+// conn is the single connection of a store, with its prepared statements. It is not safe for concurrent use.
 type conn struct {
 	db  *sql.DB
 	c   *sql.Conn
-	sum summer
+	sum checksummer
 
 	putMeta, getMeta, getSum, putRow, delRow *sql.Stmt
 }
 
-// dsn is how a database file is opened. secure_delete overwrites what is deleted,
-// so that a row found in a damaged file is never one that was deleted.
+// dsn returns the data source name for a database file. secure_delete overwrites deleted content, so that a
+// deleted row cannot be recovered from a damaged file by mistake.
 func dsn(path string, readOnly bool) string {
 	q := url.Values{"_pragma": {"busy_timeout(5000)", "trusted_schema(OFF)", "temp_store(MEMORY)",
 		"cell_size_check(ON)", "cache_size(-65536)"}}
@@ -41,17 +41,17 @@ func dsn(path string, readOnly bool) string {
 func connect(ctx context.Context, path string, readOnly bool) (*conn, error) {
 	db, err := sql.Open("sqlite", dsn(path, readOnly))
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
+		return nil, fmt.Errorf("cannot open %s: %w", path, err)
 	}
 	db.SetMaxOpenConns(1)
 	c, err := db.Conn(ctx)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", path, err), db.Close())
+		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), db.Close())
 	}
 	return &conn{db: db, c: c}, nil
 }
 
-// prepare prepares the statements; the tables must be there.
+// prepare prepares the statements. The tables must exist.
 func (c *conn) prepare(ctx context.Context) error {
 	for _, p := range []struct {
 		into **sql.Stmt
@@ -65,43 +65,42 @@ func (c *conn) prepare(ctx context.Context) error {
 	} {
 		s, err := c.c.PrepareContext(ctx, p.text)
 		if err != nil {
-			return fmt.Errorf("prepare statement: %w", err)
+			return fmt.Errorf("cannot prepare statement: %w", err)
 		}
 		*p.into = s
 	}
 	return nil
 }
 
-// errCommit marks an error of the commit itself, after which the outcome can be
-// unknown.
-type errCommit struct{ err error }
+// commitError marks an error of the commit itself, after which the outcome may be unknown.
+type commitError struct{ err error }
 
-func (e errCommit) Error() string { return "commit: " + e.err.Error() }
-func (e errCommit) Unwrap() error { return e.err }
+func (e commitError) Error() string { return "commit: " + e.err.Error() }
+func (e commitError) Unwrap() error { return e.err }
 
-// write runs f in one write transaction. A context that ends stops f between its
-// steps, never the commit.
+// write runs f in a write transaction. Canceling ctx aborts the transaction between statements, but never
+// interrupts the commit.
 func (c *conn) write(ctx context.Context, f func(context.Context) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	// Statements run without cancellation: it costs a goroutine for each.
-	steady := context.WithoutCancel(ctx)
-	if _, err := c.c.ExecContext(steady, "BEGIN IMMEDIATE"); err != nil {
-		return fmt.Errorf("begin transaction: %w", err)
+	// Run statements without cancellation, which would cost a goroutine per statement.
+	txCtx := context.WithoutCancel(ctx)
+	if _, err := c.c.ExecContext(txCtx, "BEGIN IMMEDIATE"); err != nil {
+		return fmt.Errorf("cannot begin transaction: %w", err)
 	}
-	err := f(steady)
+	err := f(txCtx)
 	if err == nil {
 		err = ctx.Err()
 	}
 	if err == nil {
-		if _, err = c.c.ExecContext(steady, "COMMIT"); err == nil {
+		if _, err = c.c.ExecContext(txCtx, "COMMIT"); err == nil {
 			return nil
 		}
-		err = errCommit{err}
+		err = commitError{err}
 	}
-	// After some errors SQLite has rolled back already, and this one fails.
-	_, _ = c.c.ExecContext(steady, "ROLLBACK")
+	// After some errors SQLite has already rolled back, so this statement may fail.
+	_, _ = c.c.ExecContext(txCtx, "ROLLBACK")
 	return err
 }
 

@@ -7,17 +7,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// quarantined is a row kept aside, or a report on the whole file (no kind).
+// quarantined is a quarantined row or, if Kind is empty, a report about the file as a whole.
 type quarantined struct {
 	Kind, Key string
 	Data      []byte
-	Why       string
-	// At is when, in nanoseconds since 1970.
+	Reason    string
+	// At is the time of quarantining, in nanoseconds since the Unix epoch.
 	At    int64
 	Acked bool
 
-	// where are the key columns as they are in the table, to find the row by.
-	where [2]any
+	// rawKey holds the key columns exactly as stored, for locating the row.
+	rawKey [2]any
 }
 
 // content is everything that was read from a database file.
@@ -35,54 +35,56 @@ type content struct {
 	leaseOK bool
 }
 
-// unknownGap is how far revision and epoch jump when the last ones are not known
-// for certain. It must exceed what can have been lost: a satellite that has seen
-// a higher one would refuse the controller, or think that it is up to date.
+// unknownGap is how far the revision and epoch jump when their last values are uncertain. It must exceed any
+// possible loss, because a satellite that has seen a higher value would reject the controller or consider
+// itself up to date.
 const unknownGap = 1 << 32
 
-// lost marks, in place of data, a report on the whole file that tells of missing records.
-const lost = "lost"
+// lostMarker is stored as the data of a file-level report to indicate that records are missing.
+const lostMarker = "lost"
 
-// missing compares the records that were read with those that must be there.
-func (c *content) missing(mark watermark) []string {
+// missingRecords describes any difference between the records that were read and the records that should
+// exist.
+func (c *content) missingRecords(mark watermark) []string {
 	if !c.stateOK {
-		return []string{"the database's record of its revision and size is damaged, so it is not known whether records are missing"}
+		return []string{"the stored revision and record count are damaged, so records may be missing"}
 	}
 	out := c.rowLosses()
 	if mark.rev > c.state.Rev {
-		out = append(out, fmt.Sprintf("revisions %d to %d were written and are missing", c.state.Rev+1, mark.rev))
+		out = append(out, fmt.Sprintf("revisions %d to %d were committed but are missing", c.state.Rev+1, mark.rev))
 	}
 	return out
 }
 
-// losses compares all that was read with what must be there; first come the records.
+// losses describes all differences between the content that was read and the content that should exist. The
+// results of missingRecords come first.
 func (c *content) losses(mark watermark) []string {
-	out := c.missing(mark)
+	out := c.missingRecords(mark)
 	if !c.leaseOK {
-		out = append(out, "the record of the controller's lease is damaged; a new lease is made")
+		out = append(out, "the stored lease is damaged and has been reset")
 	}
 	if c.leaseOK && mark.epoch > c.lease.Epoch {
-		out = append(out, fmt.Sprintf("the lease is of epoch %d, but epoch %d was given out", c.lease.Epoch, mark.epoch))
+		out = append(out, fmt.Sprintf("the stored lease has epoch %d, but epoch %d was already issued", c.lease.Epoch, mark.epoch))
 	}
 	return out
 }
 
 func (c *content) rowLosses() []string {
-	have := uint64(len(c.records) + len(c.bad))
+	count := uint64(len(c.records) + len(c.bad))
 	switch {
-	case have < c.state.Rows:
-		return []string{fmt.Sprintf("%d of %d records are missing", c.state.Rows-have, c.state.Rows)}
-	case have > c.state.Rows:
-		return []string{fmt.Sprintf("there are %d records more than were written last; some may have been deleted before", have-c.state.Rows)}
+	case count < c.state.Rows:
+		return []string{fmt.Sprintf("%d of %d records are missing", c.state.Rows-count, c.state.Rows)}
+	case count > c.state.Rows:
+		return []string{fmt.Sprintf("there are %d more records than expected; deleted records may have reappeared", count-c.state.Rows)}
 	case len(c.bad) == 0 && c.digest != c.state.Digest:
-		return []string{"some records are not in the version that was written last"}
+		return []string{"some records are not at their latest version"}
 	}
 	return nil
 }
 
-// settle makes state and lease match the records, so that the next writer goes on
-// from there. With losses, revision and epoch jump beyond all that was given out.
-func (c *content) settle(mark watermark, lossy bool) {
+// resetMeta makes the state and lease consistent with the records, so that writing can continue. If lossy is
+// set, the revision and epoch jump past every value that may have been issued.
+func (c *content) resetMeta(mark watermark, lossy bool) {
 	rev, epoch := max(c.state.Rev, mark.rev), max(c.lease.Epoch, mark.epoch)
 	for _, r := range c.records {
 		rev = max(rev, r.Rev)
@@ -95,34 +97,34 @@ func (c *content) settle(mark watermark, lossy bool) {
 	c.stateOK, c.leaseOK = true, true
 }
 
-// snapshot is the content as the port shows it. A row in quarantine is reported
-// until it is acknowledged or written again.
+// snapshot converts the content to a store.Snapshot. A quarantined row is reported until it is acknowledged
+// or written again.
 func (c *content) snapshot() store.Snapshot {
 	snap := store.Snapshot{Rev: c.state.Rev, Records: c.records}
-	waiting := map[[2]string]int{}
+	badIndex := map[[2]string]int{}
 	for _, q := range append(slices.Clip(c.quarantine), c.bad...) {
 		if q.Acked {
 			continue
 		}
-		at := [2]string{q.Kind, q.Key}
-		if i, ok := waiting[at]; ok && q.Kind != "" {
-			snap.Bad[i].Why = q.Why
+		recKey := [2]string{q.Kind, q.Key}
+		if i, ok := badIndex[recKey]; ok && q.Kind != "" {
+			snap.Bad[i].Reason = q.Reason
 			continue
 		}
-		waiting[at] = len(snap.Bad)
-		snap.Bad = append(snap.Bad, store.Bad{Kind: q.Kind, Key: q.Key, Why: q.Why, Lost: q.Kind != "" || string(q.Data) == lost})
+		badIndex[recKey] = len(snap.Bad)
+		snap.Bad = append(snap.Bad, store.Bad{Kind: q.Kind, Key: q.Key, Reason: q.Reason, Lost: q.Kind != "" || string(q.Data) == lostMarker})
 	}
 	if len(snap.Bad) == 0 {
 		return snap
 	}
 	for _, r := range c.records {
-		if i, ok := waiting[[2]string{r.Kind, r.Key}]; ok {
-			snap.Bad[i].Kind, snap.Bad[i].Why = "", ""
+		if i, ok := badIndex[[2]string{r.Kind, r.Key}]; ok {
+			snap.Bad[i].Kind, snap.Bad[i].Reason = "", ""
 		}
 	}
 	kept := snap.Bad[:0]
 	for _, b := range snap.Bad {
-		if b.Why != "" {
+		if b.Reason != "" {
 			kept = append(kept, b)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// childEnv names the database for a test binary that plays the controller.
+// childEnv holds the database path when the test binary is run as a writer subprocess.
 const childEnv = "HOLDFAST_TEST_SQLITE_CHILD"
 
 func TestMain(m *testing.M) {
@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 // revision once it is acknowledged.
 func commitForever(path string, out io.Writer) error {
 	ctx := context.Background()
-	d, err := Open(ctx, path, quiet())
+	d, err := Open(ctx, path, discardLogger())
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func commitForever(path string, out io.Writer) error {
 	}
 }
 
-// crashRows is how many rows each batch of the child writes.
+// crashRows returns the number of rows that the writer's batch for rev contains.
 func crashRows(rev uint64) int { return []int{8, 8, 8, 300}[rev%4] }
 
 func crashBatch(rev uint64) []store.Change {
@@ -71,16 +71,19 @@ func crashBatch(rev uint64) []store.Change {
 	return cs
 }
 
-// TestKilled kills a writer at random points: what it was told is written must be
-// there, and nothing half-done.
+// TestKilled kills a writer at random points and checks that every acknowledged batch is stored and that no
+// batch is partially applied.
 func TestKilled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("kills processes repeatedly, which takes several seconds")
+	}
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	rng := rand.New(rand.NewPCG(3, 5))
 	for kill := range 40 {
 		acked := killWriter(t, path, 1+rng.IntN(15), time.Duration(rng.IntN(3000))*time.Microsecond)
 		d := mustOpen(t, path)
-		if did := d.Did(); len(did) > 0 {
-			t.Fatalf("kill %d: a crash was taken for damage: %q", kill, did)
+		if repairs := d.Repairs(); len(repairs) > 0 {
+			t.Fatalf("kill %d: a crash was treated as damage: %q", kill, repairs)
 		}
 		snap, err := d.Load(t.Context())
 		if err != nil || len(snap.Bad) > 0 {
@@ -101,8 +104,8 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// killWriter runs a writer, kills it some time after a number of acknowledgements,
-// and answers the last one it gave.
+// killWriter runs a writer and kills it shortly after the given number of acknowledgments. It returns the
+// last acknowledged revision.
 func killWriter(t *testing.T, path string, after int, extra time.Duration) uint64 {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -120,7 +123,7 @@ func killWriter(t *testing.T, path string, after int, extra time.Duration) uint6
 	lines := bufio.NewScanner(out)
 	for n := 0; lines.Scan(); {
 		if last, err = strconv.ParseUint(lines.Text(), 10, 64); err != nil {
-			t.Fatalf("child said %q", lines.Text())
+			t.Fatalf("unexpected output from child: %q", lines.Text())
 		}
 		if n++; n == after {
 			for start := time.Now(); time.Since(start) < extra; {
@@ -137,31 +140,34 @@ func killWriter(t *testing.T, path string, after int, extra time.Duration) uint6
 	return last
 }
 
-// TestCrashWhileRescuing stops after each step of putting a rescued database into
-// its place: the next start must end with the same content.
-func TestCrashWhileRescuing(t *testing.T) {
+// TestCrashDuringSalvage stops after each step of swapping in a salvaged database, and checks that the next
+// start recovers the same content.
+func TestCrashDuringSalvage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("kills processes repeatedly, which takes several seconds")
+	}
 	for stop := range len(swapSteps("", "")) {
 		path := filepath.Join(t.TempDir(), "holdfast.db")
 		w := populate(t, path)
 		files := readFiles(t, path)
-		clear(files[""][:16]) // magic gone
+		clear(files[""][:16]) // destroy the magic string
 		path += "2"
 		writeFiles(t, path, files)
 		restore := func() (store.Snapshot, error) { return w.final, nil }
 		var c content
 		c.setRecords(w.final.Records)
-		c.settle(watermark{}, true)
-		d := &DB{path: path, log: quiet(), opt: options{now: time.Now, migrations: migrations()}}
+		c.resetMeta(watermark{}, true)
+		d := &DB{path: path, log: discardLogger(), opt: options{now: time.Now, migrations: migrations()}}
 		if err := d.build(t.Context(), &c); err != nil {
 			t.Fatal(err)
 		}
-		for _, step := range swapSteps(path, path+".damaged-"+time.Unix(0, 0).UTC().Format(stamp))[:stop] {
+		for _, step := range swapSteps(path, path+".damaged-"+time.Unix(0, 0).UTC().Format(timestampLayout))[:stop] {
 			if err := step(); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if got := checkRescue(t, path, fmt.Sprintf("stopped before step %d", stop), w, restore); got != len(w.last) {
-			t.Errorf("stopped before step %d: %d of %d records", stop, got, len(w.last))
+		if got := checkRecovery(t, path, fmt.Sprintf("stopped before step %d", stop), w, restore); got != len(w.latest) {
+			t.Errorf("stopped before step %d: %d of %d records", stop, got, len(w.latest))
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// TestDeadHolder: a controller that was killed on this host is not waited for, one
-// on another host is.
+// TestDeadHolder checks that the lease of a controller killed on this host is released immediately, but the
+// lease of a controller on another host is not.
 func TestDeadHolder(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.db")
 	open := func() *DB {
@@ -30,7 +30,7 @@ func TestDeadHolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	if freed, err := d.ResignDead(t.Context()); freed || err != nil {
-		t.Fatalf("a living holder was taken for dead: %v, %v", freed, err)
+		t.Fatalf("a running holder was treated as dead: %v, %v", freed, err)
 	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
@@ -38,19 +38,19 @@ func TestDeadHolder(t *testing.T) {
 
 	d = open()
 	if freed, err := d.ResignDead(t.Context()); !freed || err != nil {
-		t.Fatalf("the dead holder was not found: %v, %v", freed, err)
+		t.Fatalf("the dead holder was not detected: %v, %v", freed, err)
 	}
 	lease, err := d.Lead(t.Context(), "second", now, time.Hour)
 	if err != nil || lease.Epoch != 2 {
-		t.Fatalf("lead gave %+v, %v", lease, err)
+		t.Fatalf("Lead = %+v, %v", lease, err)
 	}
-	// As if the host were another one.
-	d.lock.dead = 0
+	// Simulate a holder on another host.
+	d.lock.deadEpoch = 0
 	if _, err := d.Lead(t.Context(), "third", now, time.Hour); !errors.Is(err, store.ErrHeld) {
-		t.Fatalf("a living holder was replaced: %v", err)
+		t.Fatalf("a running holder was replaced: %v", err)
 	}
 	if freed, err := d.ResignDead(t.Context()); freed || err != nil {
-		t.Fatalf("another host's holder was taken for dead: %v, %v", freed, err)
+		t.Fatalf("a holder on another host was treated as dead: %v, %v", freed, err)
 	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)

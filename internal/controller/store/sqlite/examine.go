@@ -11,57 +11,57 @@ import (
 	"slices"
 )
 
-// health is what examining a database file has found.
+// health is the result of examining a database file.
 type health struct {
 	missing bool
-	// broken says why the file needs salvage.
+	// broken lists the reasons why the file must be salvaged.
 	broken  []string
 	content content
 }
 
-// examine reads everything without changing a byte: SQLite would replay or drop
-// the log of a damaged file as soon as it opens it for writing.
+// examine reads the database without modifying it. SQLite would replay or discard the write-ahead log of a
+// damaged file as soon as it opened the file for writing.
 func (d *DB) examine(ctx context.Context) (health, error) {
 	if !exists(d.path) && size(d.path+"-wal") == 0 {
 		return health{missing: true}, nil
 	}
-	if why := probe(d.path); len(why) > 0 {
-		return health{broken: why}, nil
+	if reasons := probe(d.path); len(reasons) > 0 {
+		return health{broken: reasons}, nil
 	}
-	c, why, err := readSound(ctx, d.path)
+	c, reasons, err := readChecked(ctx, d.path)
 	if err != nil {
-		return health{}, unreachable(d.path, err)
+		return health{}, inaccessibleError(d.path, err)
 	}
-	if err := checkVersion(d.path, c.schema, newest(d.opt.migrations)); err != nil {
+	if err := checkVersion(d.path, c.schema, latestVersion(d.opt.migrations)); err != nil {
 		return health{}, err
 	}
-	return health{broken: why, content: c}, nil
+	return health{broken: reasons, content: c}, nil
 }
 
-// readSound reads a database through SQLite and says what is broken about its
-// structure. An error means that it could not be reached.
-func readSound(ctx context.Context, path string) (_ content, broken []string, err error) {
+// readChecked reads a database through SQLite and describes any structural damage. An error means that the
+// file is inaccessible.
+func readChecked(ctx context.Context, path string) (_ content, broken []string, err error) {
 	c, err := connect(ctx, path, true)
 	if err != nil {
-		if damaged(err) {
+		if isCorruption(err) {
 			return content{}, []string{err.Error()}, nil
 		}
 		return content{}, nil, classify(err)
 	}
-	// A read-only connection cannot fail to close in a way that matters.
+	// An error closing a read-only connection is harmless.
 	defer func() { _ = c.close() }()
 	all, err := c.read(ctx)
 	if err == nil {
 		broken, err = c.integrityCheck(ctx)
 	}
-	if err != nil && damaged(err) {
+	if err != nil && isCorruption(err) {
 		return all, append(broken, err.Error()), nil
 	}
 	return all, broken, classify(err)
 }
 
-// integrityCheck asks SQLite whether its structure is sound: a free list that names
-// pages in use does no harm until the next write.
+// integrityCheck runs SQLite's integrity check. It finds damage that reading does not, such as a free list
+// that contains pages in use, which is harmless only until the next write.
 func (c *conn) integrityCheck(ctx context.Context) ([]string, error) {
 	rows, err := c.c.QueryContext(ctx, "PRAGMA integrity_check(5)")
 	if err != nil {
@@ -104,7 +104,7 @@ func checkHeader(path string) string {
 	}
 	// No reserved bytes per page, text in UTF-8, and the page size of every database created here.
 	expectedFormat := head[20] == 0 && head[59] == 1 && binary.BigEndian.Uint16(head[16:]) == pageSize
-	if !expectedFormat || !modeSound(head, path) {
+	if !expectedFormat || !isJournalModeValid(head, path) {
 		return "the header of the database file is damaged"
 	}
 	return ""
@@ -124,16 +124,20 @@ func readDamaged(ctx context.Context, path string) (content, error) {
 	if checkHeader(path) != "" {
 		return content{}, nil
 	}
-	c, _, err := readSound(ctx, path)
+	c, _, err := readChecked(ctx, path)
 	if err != nil {
-		return content{}, unreachable(path, err)
+		return content{}, inaccessibleError(path, err)
 	}
 	return c, nil
 }
 
-// modeSound checks the journal mode in the header. A backup that was put in place
-// is not in log mode yet; beside a log, that is damage, and SQLite would not read
-// the log.
-func modeSound(head []byte, path string) bool {
-	return head[18] == head[19] && (head[18] == 2 || head[18] == 1 && size(path+"-wal") == 0)
+// isJournalModeValid checks the journal mode in the header. A freshly restored backup is not in WAL mode yet.
+// If a write-ahead log exists, however, that mode indicates damage, and SQLite would ignore the log.
+func isJournalModeValid(head []byte, path string) bool {
+	const rollbackJournal, wal = 1, 2
+	mode := head[18]
+	if mode != head[19] {
+		return false
+	}
+	return mode == wal || (mode == rollbackJournal && size(path+"-wal") == 0)
 }

@@ -16,11 +16,11 @@ import (
 
 type id struct{ kind, key string }
 
-// written remembers every version that was ever written, and the last one.
-type written struct {
-	ever map[string]bool
-	last map[id]string
-	rev  uint64
+// writeHistory records every version of every record that was written, and the latest versions.
+type writeHistory struct {
+	versions map[string]bool
+	latest   map[id]string
+	rev      uint64
 	// final is the state that the automatic backups and the change log would restore.
 	final store.Snapshot
 }
@@ -29,9 +29,9 @@ func versionOf(r store.Record) string {
 	return fmt.Sprintf("%s|%s|%d|%s", r.Kind, r.Key, r.Rev, r.Data)
 }
 
-// populate fills a database with rows small and large, some of them written again
-// or deleted, and leaves part of it in the log, as a killed process does.
-func populate(t *testing.T, path string) written {
+// populate fills a database with small and large rows, and overwrites or deletes some of them. It leaves part
+// of the data in the write-ahead log, as a killed process would.
+func populate(t *testing.T, path string) writeHistory {
 	t.Helper()
 	d := mustOpen(t, path)
 	l, err := d.Lead(t.Context(), "writer", time.Unix(1, 0), time.Hour)
@@ -39,12 +39,12 @@ func populate(t *testing.T, path string) written {
 		t.Fatal(err)
 	}
 	rng := rand.New(rand.NewPCG(1, 1))
-	w := written{ever: map[string]bool{}, last: map[id]string{}}
+	w := writeHistory{versions: map[string]bool{}, latest: map[id]string{}}
 	for batch := range 40 {
 		var cs []store.Change
 		for range 25 {
-			at := id{[]string{"node", "resource", "volume"}[rng.IntN(3)], fmt.Sprintf("name-%03d", rng.IntN(400))}
-			ch := store.Change{Kind: at.kind, Key: at.key}
+			recID := id{[]string{"node", "resource", "volume"}[rng.IntN(3)], fmt.Sprintf("name-%03d", rng.IntN(400))}
+			ch := store.Change{Kind: recID.kind, Key: recID.key}
 			if rng.IntN(5) > 0 {
 				ch.Data = fmt.Appendf(nil, `{"batch":%d,"pad":%q}`, batch, strings.Repeat("p", rng.IntN(1+rng.IntN(6000))))
 			}
@@ -55,10 +55,10 @@ func populate(t *testing.T, path string) written {
 		}
 		for _, ch := range cs {
 			v := versionOf(store.Record{Kind: ch.Kind, Key: ch.Key, Rev: w.rev, Data: ch.Data})
-			w.ever[v] = true
-			w.last[id{ch.Kind, ch.Key}] = v
+			w.versions[v] = true
+			w.latest[id{ch.Kind, ch.Key}] = v
 			if ch.Data == nil {
-				delete(w.last, id{ch.Kind, ch.Key})
+				delete(w.latest, id{ch.Kind, ch.Key})
 			}
 		}
 		if batch == 25 {
@@ -73,7 +73,8 @@ func populate(t *testing.T, path string) written {
 	return w
 }
 
-// readFiles is what a killed process leaves: file, log and sidecar.
+// readFiles returns the files that a killed process leaves behind: the database, its write-ahead log and the
+// lock file.
 func readFiles(t *testing.T, path string) map[string][]byte {
 	t.Helper()
 	out := map[string][]byte{}
@@ -87,36 +88,36 @@ func readFiles(t *testing.T, path string) map[string][]byte {
 	return out
 }
 
-// spoil damages one of the files, and says how.
-func spoil(rng *rand.Rand, files map[string][]byte) string {
+// corrupt damages one of the files and returns a description of the damage.
+func corrupt(rng *rand.Rand, files map[string][]byte) string {
 	suffix := []string{"", "", "-wal"}[rng.IntN(3)]
 	b := files[suffix]
-	at := rng.IntN(len(b))
+	offset := rng.IntN(len(b))
 	if rng.IntN(4) == 0 {
-		at = rng.IntN(200) // headers
+		offset = rng.IntN(200) // headers
 	}
-	n := min(len(b)-at, 1+rng.IntN(1<<rng.IntN(16)))
-	switch how := rng.IntN(6); how {
+	n := min(len(b)-offset, 1+rng.IntN(1<<rng.IntN(16)))
+	switch mode := rng.IntN(6); mode {
 	case 0, 1:
 		for range 1 + rng.IntN(20) {
-			b[min(len(b)-1, at+rng.IntN(n))] ^= 1 << rng.IntN(8)
+			b[min(len(b)-1, offset+rng.IntN(n))] ^= 1 << rng.IntN(8)
 		}
-		return fmt.Sprintf("bits of %q flipped from %d", suffix, at)
+		return fmt.Sprintf("bits of %q flipped from %d", suffix, offset)
 	case 2:
-		clear(b[at : at+n])
-		return fmt.Sprintf("%d bytes of %q zeroed from %d", n, suffix, at)
+		clear(b[offset : offset+n])
+		return fmt.Sprintf("%d bytes of %q zeroed from %d", n, suffix, offset)
 	case 3:
-		for i := range b[at : at+n] {
-			b[at+i] = byte(rng.Uint32())
+		for i := range b[offset : offset+n] {
+			b[offset+i] = byte(rng.Uint32())
 		}
-		return fmt.Sprintf("garbage of %d bytes in %q from %d", n, suffix, at)
+		return fmt.Sprintf("garbage of %d bytes in %q from %d", n, suffix, offset)
 	case 4:
 		p, q := rng.IntN(len(b)/pageSize), rng.IntN(len(b)/pageSize)
 		copy(b[p*pageSize:(p+1)*pageSize], bytes.Clone(b[q*pageSize:(q+1)*pageSize]))
 		return fmt.Sprintf("page %d of %q written over page %d", q, suffix, p)
 	default:
-		files[suffix] = b[:at]
-		return fmt.Sprintf("%q cut off at %d", suffix, at)
+		files[suffix] = b[:offset]
+		return fmt.Sprintf("%q truncated at %d", suffix, offset)
 	}
 }
 
@@ -129,94 +130,99 @@ func writeFiles(t *testing.T, path string, files map[string][]byte) {
 	}
 }
 
-// TestDamagedFileAlwaysOpens is what a user relies on after a disk has lied: the
-// controller starts, shows only what was really written, and says if any is gone.
+// TestDamagedFileAlwaysOpens checks the guarantees after disk corruption: the database opens, returns only
+// records that were really written, and reports any loss.
 func TestDamagedFileAlwaysOpens(t *testing.T) {
+	if testing.Short() {
+		t.Skip("rebuilds many databases, which takes several seconds")
+	}
 	origin := filepath.Join(t.TempDir(), "holdfast.db")
 	w := populate(t, origin)
-	sound := readFiles(t, origin)
+	intact := readFiles(t, origin)
 	for seed := range uint64(120) {
 		rng := rand.New(rand.NewPCG(7, seed))
 		files := map[string][]byte{}
-		for suffix, b := range sound {
+		for suffix, b := range intact {
 			files[suffix] = bytes.Clone(b)
 		}
-		var how []string
+		var damage []string
 		for range 1 + rng.IntN(3) {
-			if how = append(how, spoil(rng, files)); len(files[""]) < 2*pageSize || len(files["-wal"]) < 2*pageSize {
+			if damage = append(damage, corrupt(rng, files)); len(files[""]) < 2*pageSize || len(files["-wal"]) < 2*pageSize {
 				break
 			}
 		}
 		path := filepath.Join(t.TempDir(), "holdfast.db")
 		writeFiles(t, path, files)
-		what := fmt.Sprintf("seed %d: %q", seed, how)
+		label := fmt.Sprintf("seed %d: %q", seed, damage)
 		if seed%2 == 0 {
-			checkRescue(t, path, what, w, nil)
+			checkRecovery(t, path, label, w, nil)
 			continue
 		}
 		restore := func() (store.Snapshot, error) {
 			return store.Snapshot{Rev: w.final.Rev, Records: slices.Clone(w.final.Records)}, nil
 		}
-		checkRescue(t, path, what, w, restore)
+		checkRecovery(t, path, label, w, restore)
 	}
 }
 
-// checkRescue opens a damaged database twice and answers how many records it has.
-func checkRescue(t *testing.T, path, what string, w written, restore Restore) int {
+// checkRecovery opens a damaged database twice and returns the number of records that are at their latest
+// version.
+func checkRecovery(t *testing.T, path, label string, w writeHistory, restore Restore) int {
 	t.Helper()
 	var first store.Snapshot
 	for try := range 2 {
-		d, err := OpenWithRestore(t.Context(), path, quiet(), restore)
+		d, err := OpenWithRestore(t.Context(), path, discardLogger(), restore)
 		if err != nil {
-			t.Fatalf("%s: open: %v", what, err)
+			t.Fatalf("%s: open: %v", label, err)
 		}
 		snap, err := d.Load(t.Context())
 		if err != nil {
-			t.Fatalf("%s: load: %v", what, err)
+			t.Fatalf("%s: load: %v", label, err)
 		}
 		if try == 1 {
-			if len(d.Did()) > 0 || len(snap.Records) != len(first.Records) || snap.Rev != first.Rev || len(snap.Bad) != len(first.Bad) {
-				t.Errorf("%s: second start differs: %q", what, d.Did())
+			unchanged := len(snap.Records) == len(first.Records) && snap.Rev == first.Rev && len(snap.Bad) == len(first.Bad)
+			if len(d.Repairs()) > 0 || !unchanged {
+				t.Errorf("%s: the second open differs: %q", label, d.Repairs())
 			}
 		}
 		first = snap
 		if try == 1 {
-			checkWritable(t, d, snap.Rev, what)
+			checkWritable(t, d, snap.Rev, label)
 		}
 		mustClose(t, d)
 	}
-	right := 0
+	correct := 0
 	for _, r := range first.Records {
 		v := versionOf(r)
-		if !w.ever[v] {
-			t.Errorf("%s: record %s/%s was never written like that", what, r.Kind, r.Key)
+		if !w.versions[v] {
+			t.Errorf("%s: record %s/%s has content that was never written", label, r.Kind, r.Key)
 		}
-		if w.last[id{r.Kind, r.Key}] == v {
-			right++
+		if w.latest[id{r.Kind, r.Key}] == v {
+			correct++
 		}
 	}
-	complete := right == len(w.last) && len(first.Records) == right
+	complete := correct == len(w.latest) && len(first.Records) == correct
 	if !complete && len(first.Bad) == 0 {
-		t.Errorf("%s: %d of %d records are right and nothing is reported", what, right, len(w.last))
+		t.Errorf("%s: only %d of %d records are correct, but no loss is reported", label, correct, len(w.latest))
 	}
 	// Rows with a bad checksum in an otherwise intact file are quarantined and reported by name instead.
 	if rebuilt := len(siblings(path, "damaged")) > 0; restore != nil && rebuilt && !complete {
-		t.Errorf("%s: only %d of %d records after the restore", what, right, len(w.last))
+		t.Errorf("%s: only %d of %d records after the restore", label, correct, len(w.latest))
 	}
 	if first.Rev < w.rev {
-		t.Errorf("%s: revision went back to %d from %d", what, first.Rev, w.rev)
+		t.Errorf("%s: revision went back to %d from %d", label, first.Rev, w.rev)
 	}
-	return right
+	return correct
 }
 
-func checkWritable(t *testing.T, d *DB, rev uint64, what string) {
+func checkWritable(t *testing.T, d *DB, rev uint64, label string) {
 	t.Helper()
 	l, err := d.Lead(t.Context(), "next", time.Unix(1e6, 0), time.Hour)
 	if err != nil {
-		t.Fatalf("%s: lead: %v", what, err)
+		t.Fatalf("%s: lead: %v", label, err)
 	}
 	if _, err := d.Apply(t.Context(), l, rev, []store.Change{{Kind: "k", Key: "new", Data: []byte(`1`)}}); err != nil {
-		t.Fatalf("%s: apply: %v", what, err)
+		t.Fatalf("%s: apply: %v", label, err)
 	}
 }
 

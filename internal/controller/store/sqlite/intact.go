@@ -10,67 +10,67 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// intact refuses to go on where the file at the database's path is no longer the one that
-// was opened: what is written would not be found after a restart.
-func (d *DB) intact(ctx context.Context) error {
-	if d.seen == nil {
-		return nil // it is being opened
+// checkFile returns an error if the file at the database's path is no longer the file that was opened,
+// because writes would then be lost at the next restart.
+func (d *DB) checkFile(ctx context.Context) error {
+	if d.fileInfo == nil {
+		return nil // still being opened
 	}
-	now, err := os.Stat(d.path)
+	info, err := os.Stat(d.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return d.strayed(ctx, "it was removed while the controller was using it")
+		return d.rescueUnlinked(ctx, "it was deleted while the controller was using it")
 	case err != nil:
-		return unreachable(d.path, err)
-	case !os.SameFile(d.seen, now):
-		return d.strayed(ctx, "another file was put in its place while the controller was using it")
-	case now.Size() < d.seen.Size():
-		return apierror.New(v1.FailSQL, "The database %s is damaged; nothing is written any more.", d.path).
-			Because("it was cut from %d to %d bytes while the controller was using it", d.seen.Size(), now.Size()).
-			Fix("Stop the controller and put back a copy of the file. Without a copy start it again: it serves what can still be read, and gives no orders until you agree.")
+		return inaccessibleError(d.path, err)
+	case !os.SameFile(d.fileInfo, info):
+		return d.rescueUnlinked(ctx, "it was replaced by another file while the controller was using it")
+	case info.Size() < d.fileInfo.Size():
+		return apierror.New(v1.FailSQL, "The database %s is damaged; writes are disabled.", d.path).
+			Because("it was truncated from %d to %d bytes while the controller was using it", d.fileInfo.Size(), info.Size()).
+			Fix("Stop the controller and restore the file from a backup. If there is no backup, restart the controller: it serves the readable records and stays in safe mode until you confirm them.")
 	}
-	d.seen = now
+	d.fileInfo = info
 	return nil
 }
 
-// strayed keeps the content of a file that has lost its name, which would be gone with
-// this process, and says how to go on.
-func (d *DB) strayed(ctx context.Context, why string) error {
-	f := apierror.New(v1.FailSQL, "The database %s is not the one that was opened; nothing is written any more.", d.path).Because("%s", why)
+// rescueUnlinked saves the content of a database file that has been unlinked, which would otherwise be lost
+// when this process exits. It returns an error that explains how to recover.
+func (d *DB) rescueUnlinked(ctx context.Context, cause string) error {
+	f := apierror.New(v1.FailSQL, "The database %s is no longer the file that was opened; writes are disabled.", d.path).Because("%s", cause)
 	if d.rescued == "" && d.conn != nil {
 		name, err := d.copyTo(ctx, "rescued")
 		if err != nil {
-			return f.Fix("Stop the controller and put back a copy of the file. Its present content could not be saved: %v.", err)
+			return f.Fix("Stop the controller and restore the file from a backup. Its current content could not be saved: %v.", err)
 		}
 		d.rescued = name
-		d.log.ErrorContext(ctx, "the database file has lost its name; its content was saved", "path", d.path, "copy", name)
+		d.log.ErrorContext(ctx, "database file was deleted or replaced; saved its content", "path", d.path, "copy", name)
 	}
 	if d.rescued == "" {
-		return f.Fix("Stop the controller, put back a copy of the file, and start the controller again.")
+		return f.Fix("Stop the controller, restore the file from a backup, and start the controller again.")
 	}
-	return f.Fix("Its whole content was saved. Stop the controller, move %s to %s, remove %s-wal if it is there, and start the controller again.", d.rescued, d.path, d.path)
+	return f.Fix("Its entire content was saved. Stop the controller, move %s to %s, delete %s-wal if it exists, and start the controller again.", d.rescued, d.path, d.path)
 }
 
-// flush carries the log over into the database after a write that has failed, and empties
-// the log. Linux forgets what it could not write once it has told of it: without this,
-// later changes would lie behind a hole, and be lost with it in a crash.
-func (d *DB) flush(ctx context.Context) error {
-	if !d.doubt {
+// checkpointAfterFailure checkpoints and truncates the write-ahead log after a failed write. Linux drops
+// dirty pages once it has reported a write error for them. Without the checkpoint, later commits would follow
+// a hole in the log and be lost in a crash.
+func (d *DB) checkpointAfterFailure(ctx context.Context) error {
+	if !d.needsCheckpoint {
 		return nil
 	}
 	var busy, pages, moved int
 	err := d.conn.c.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &pages, &moved)
 	if err == nil && busy != 0 {
-		err = errors.New("another process reads it")
+		err = errors.New("another process is reading it")
 	}
 	if err == nil {
-		d.doubt = false
+		d.needsCheckpoint = false
 		return nil
 	}
 	err = errors.Join(err, d.conn.close())
 	d.conn = nil
-	return apierror.New(v1.FailSQL, "The database %s cannot be written; nothing is changed until it can.", d.path).
-		Because("a write to its disk has failed, and so does carrying over its log: %v", err).
-		Fix("Look at the disk (dmesg, free space). The controller goes on by itself once the disk takes writes; to move to another disk, stop it and copy the file.").
+	return apierror.New(v1.FailSQL, "The database %s cannot be written; changes are rejected until it is writable again.", d.path).
+		Because("a write to its disk failed, and so did the checkpoint of its write-ahead log: %v", err).
+		Fix("Check the disk (dmesg, free space). The controller recovers automatically once the disk is writable. To move to another disk, stop the controller and copy the file.").
 		Wrap(err)
 }

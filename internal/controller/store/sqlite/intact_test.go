@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// led opens a database with one record.
-func led(t *testing.T, path string) (*DB, store.Lease) {
+// openWithRecord opens a database, acquires the lease and writes one record.
+func openWithRecord(t *testing.T, path string) (*DB, store.Lease) {
 	t.Helper()
 	d, err := Open(t.Context(), path, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -35,19 +35,19 @@ func led(t *testing.T, path string) (*DB, store.Lease) {
 	return d, lease
 }
 
-// TestLostFileIsNoticed: nothing is written into a file that a restart would not find, and
-// what it holds is saved.
-func TestLostFileIsNoticed(t *testing.T) {
-	for what, harm := range map[string]func(path string) error{
+// TestUnlinkedFileIsDetected checks that a deleted or replaced database file is no longer written to, and
+// that its content is saved.
+func TestUnlinkedFileIsDetected(t *testing.T) {
+	for name, damage := range map[string]func(path string) error{
 		"removed": os.Remove,
 		"replaced": func(path string) error {
 			return errors.Join(os.Remove(path), os.WriteFile(path, []byte("another"), 0o600))
 		},
 	} {
-		t.Run(what, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "a.db")
-			d, lease := led(t, path)
-			if err := harm(path); err != nil {
+			d, lease := openWithRecord(t, path)
+			if err := damage(path); err != nil {
 				t.Fatal(err)
 			}
 			_, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}})
@@ -56,11 +56,11 @@ func TestLostFileIsNoticed(t *testing.T) {
 				t.Fatalf("%v", err)
 			}
 			if _, err := d.Lead(t.Context(), "a", time.Now(), time.Hour); err == nil {
-				t.Error("the lease was renewed in a file that is gone")
+				t.Error("the lease was renewed in an unlinked file")
 			}
 			saved := siblings(path, "rescued")
 			if len(saved) != 1 {
-				t.Fatalf("copies: %v", saved)
+				t.Fatalf("rescued copies = %v, want one", saved)
 			}
 			in, err := Inspect(t.Context(), saved[0])
 			if err != nil || len(in.Records) != 1 {
@@ -70,45 +70,47 @@ func TestLostFileIsNoticed(t *testing.T) {
 	}
 }
 
-func TestCutFileIsNoticed(t *testing.T) {
+func TestTruncatedFileIsDetected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.db")
-	d, lease := led(t, path)
+	d, lease := openWithRecord(t, path)
 	if err := os.Truncate(path, pageSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}}); err == nil || !strings.Contains(err.Error(), "cut") {
+	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}}); err == nil || !strings.Contains(err.Error(), "truncated") {
 		t.Errorf("%v", err)
 	}
 }
 
-// TestLostDefinitionsAreTold: an empty database in place of a lost one is no clean start.
-func TestLostDefinitionsAreTold(t *testing.T) {
+// TestMissingFileIsReported checks that the loss is reported when an empty database is created in place of a
+// missing file.
+func TestMissingFileIsReported(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.db")
-	d, _ := led(t, path)
+	d, _ := openWithRecord(t, path)
 	if err := errors.Join(d.Close(), removeDB(path)); err != nil {
 		t.Fatal(err)
 	}
-	again, err := Open(t.Context(), path, slog.New(slog.DiscardHandler))
+	reopened, err := Open(t.Context(), path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer again.Close()
-	snap, err := again.Load(t.Context())
+	defer reopened.Close()
+	snap, err := reopened.Load(t.Context())
 	if err != nil || len(snap.Bad) != 1 || !snap.Bad[0].Lost {
 		t.Errorf("%+v, %v", snap.Bad, err)
 	}
 }
 
-// TestLogIsCarriedOverAfterAFailedWrite: no later change lies behind a hole in the log.
-func TestLogIsCarriedOverAfterAFailedWrite(t *testing.T) {
+// TestCheckpointAfterFailedWrite checks that the log is checkpointed after a failed write, so that no later
+// commit follows a hole.
+func TestCheckpointAfterFailedWrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.db")
-	d, lease := led(t, path)
-	// As after a commit whose flush has failed.
+	d, lease := openWithRecord(t, path)
+	// Simulate a commit whose sync failed.
 	if err := d.conn.close(); err != nil {
 		t.Fatal(err)
 	}
-	d.conn, d.doubt = nil, true
-	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}}); err != nil || d.doubt {
-		t.Errorf("%v, doubt %v", err, d.doubt)
+	d.conn, d.needsCheckpoint = nil, true
+	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}}); err != nil || d.needsCheckpoint {
+		t.Errorf("%v, needsCheckpoint %v", err, d.needsCheckpoint)
 	}
 }

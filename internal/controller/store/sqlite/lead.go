@@ -10,8 +10,8 @@ import (
 // Lead implements store.Store.
 func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
 	var next store.Lease
-	err := d.changeLease(ctx, func(have store.Lease) (_ store.Lease, err error) {
-		next, err = have.Next(holder, now, ttl)
+	err := d.changeLease(ctx, func(current store.Lease) (_ store.Lease, err error) {
+		next, err = current.Next(holder, now, ttl)
 		return next, err
 	})
 	if err != nil {
@@ -22,19 +22,19 @@ func (d *DB) Lead(ctx context.Context, holder string, now time.Time, ttl time.Du
 
 // Resign implements store.Store.
 func (d *DB) Resign(ctx context.Context, lease store.Lease) error {
-	return d.changeLease(ctx, func(have store.Lease) (store.Lease, error) { return have.Resigned(lease) })
+	return d.changeLease(ctx, func(current store.Lease) (store.Lease, error) { return current.Resigned(lease) })
 }
 
-// ResignDead gives back the lease of a controller that was killed on this host, and
-// tells whether there was one. It need not be waited for: the lock file, which it
-// would hold, was free.
+// ResignDead releases the lease of a controller that was killed on this host, and reports whether there was
+// such a lease. There is no need to wait for it to expire, because a running controller would still hold the
+// lock file.
 func (d *DB) ResignDead(ctx context.Context) (bool, error) {
 	freed := false
-	err := d.changeLease(ctx, func(have store.Lease) (store.Lease, error) {
-		if have.Holder != "" && have.Epoch == d.lock.dead {
-			freed, have = true, store.Lease{Epoch: have.Epoch}
+	err := d.changeLease(ctx, func(current store.Lease) (store.Lease, error) {
+		if current.Holder != "" && current.Epoch == d.lock.deadEpoch {
+			freed, current = true, store.Lease{Epoch: current.Epoch}
 		}
-		return have, nil
+		return current, nil
 	})
 	return freed, err
 }
@@ -42,22 +42,22 @@ func (d *DB) ResignDead(ctx context.Context) (bool, error) {
 func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, error)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ready(ctx); err != nil {
+	if err := d.ensureReady(ctx); err != nil {
 		return err
 	}
 	var next store.Lease
 	err := d.conn.write(ctx, func(ctx context.Context) error {
-		have, err := readLease(ctx, d.conn)
+		current, err := readLease(ctx, d.conn)
 		if err != nil {
 			return err
 		}
-		if next, err = f(have); err != nil {
+		if next, err = f(current); err != nil {
 			return err
 		}
 		return d.conn.writeLease(ctx, next)
 	})
 	if err != nil {
-		return d.failed(err)
+		return d.handleWriteError(err)
 	}
 	d.lock.mark(0, next.Epoch)
 	return nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
@@ -16,7 +17,7 @@ import (
 func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ready(ctx); err != nil {
+	if err := d.ensureReady(ctx); err != nil {
 		return store.Snapshot{}, err
 	}
 	if snap := d.loaded; snap != nil {
@@ -25,23 +26,23 @@ func (d *DB) Load(ctx context.Context) (store.Snapshot, error) {
 	}
 	c, err := d.conn.read(ctx)
 	if err != nil {
-		return store.Snapshot{}, fmt.Errorf("load database: %w", err)
+		return store.Snapshot{}, fmt.Errorf("cannot load the database: %w", err)
 	}
-	// What is found now is moved aside when the database is opened next.
-	for _, why := range c.losses(watermark{}) {
-		c.bad = append(c.bad, quarantined{Why: why, Data: []byte(lost)})
+	// Problems found now are quarantined the next time the database is opened.
+	for _, reason := range c.losses(watermark{}) {
+		c.bad = append(c.bad, quarantined{Reason: reason, Data: []byte(lostMarker)})
 	}
 	return c.snapshot(), nil
 }
 
-// read reads everything in one read transaction.
+// read reads the entire database in one read transaction.
 func (c *conn) read(ctx context.Context) (content, error) {
 	if _, err := c.c.ExecContext(ctx, "BEGIN"); err != nil {
 		return content{}, err
 	}
 	out, err := c.readAll(ctx)
-	_, end := c.c.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
-	return out, errors.Join(err, end)
+	_, rollbackErr := c.c.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
+	return out, errors.Join(err, rollbackErr)
 }
 
 func (c *conn) readAll(ctx context.Context) (content, error) {
@@ -66,43 +67,43 @@ func (c *conn) readAll(ctx context.Context) (content, error) {
 	return out, err
 }
 
-// scan reads the rows through the driver itself: the conversions of database/sql
-// would double the time.
+// scan reads the rows directly through the driver, because the conversions in database/sql would double the
+// time.
 func (c *content) scan(ctx context.Context, dc any) error {
 	q, ok := dc.(driver.QueryerContext)
 	if !ok {
-		return errors.New("the SQLite driver cannot query")
+		return errors.New("the SQLite driver does not support direct queries")
 	}
 	rows, err := q.QueryContext(context.WithoutCancel(ctx), "SELECT kind, key, rev, data, sum FROM object", nil)
 	if err != nil {
 		return err
 	}
-	// Checking takes as long as reading, so another goroutine does it.
-	read := make(chan []row, 4)
+	// Verifying rows takes as long as reading them, so it runs in a separate goroutine.
+	batches := make(chan []row, 4)
 	checked := make(chan struct{})
 	go func() {
 		defer close(checked)
-		var s summer
-		for some := range read {
-			for i := range some {
-				c.add(&s, some[i][:])
+		var s checksummer
+		for batch := range batches {
+			for i := range batch {
+				c.add(&s, batch[i][:])
 			}
 		}
 	}()
 	for err == nil {
-		some := make([]row, 0, rowsAtOnce)
-		for err == nil && len(some) < rowsAtOnce {
-			some = some[:len(some)+1]
-			if err = rows.Next(some[len(some)-1][:]); err != nil {
-				some = some[:len(some)-1]
+		batch := make([]row, 0, scanBatchSize)
+		for err == nil && len(batch) < scanBatchSize {
+			batch = batch[:len(batch)+1]
+			if err = rows.Next(batch[len(batch)-1][:]); err != nil {
+				batch = batch[:len(batch)-1]
 			}
 		}
-		read <- some
+		batches <- batch
 		if err == nil {
 			err = ctx.Err()
 		}
 	}
-	close(read)
+	close(batches)
 	<-checked
 	if errors.Is(err, io.EOF) {
 		err = nil
@@ -110,16 +111,16 @@ func (c *content) scan(ctx context.Context, dc any) error {
 	return errors.Join(err, rows.Close())
 }
 
-// row has the columns of an object.
+// row holds the columns of the object table.
 type row [5]driver.Value
 
-// rowsAtOnce is how many rows are read before they are checked.
-const rowsAtOnce = 1024
+// scanBatchSize is the number of rows that are read before they are verified.
+const scanBatchSize = 1024
 
-// add sorts one row into records or bad.
-func (c *content) add(s *summer, row []driver.Value) {
-	r, sum, why := check(s, row)
-	if why == "" {
+// add verifies a row and appends it to c.records or c.bad.
+func (c *content) add(s *checksummer, row []driver.Value) {
+	r, sum, reason := decodeRow(s, row)
+	if reason == "" {
 		c.records = append(c.records, r)
 		c.digest += uint64(sum)
 		return
@@ -128,12 +129,13 @@ func (c *content) add(s *summer, row []driver.Value) {
 	if !ok {
 		data = fmt.Append(nil, row[3])
 	}
-	c.bad = append(c.bad, quarantined{Kind: text(row[0]), Key: text(row[1]), Data: data, Why: why,
-		where: [2]any{row[0], row[1]}})
+	c.bad = append(c.bad, quarantined{Kind: columnText(row[0]), Key: columnText(row[1]), Data: data, Reason: reason,
+		rawKey: [2]any{row[0], row[1]}})
 }
 
-// check says what is wrong with a row, "" if nothing is.
-func check(s *summer, row []driver.Value) (store.Record, int64, string) {
+// decodeRow returns the record and checksum of a row, and a description of its defect, which is "" if the row
+// is valid.
+func decodeRow(s *checksummer, row []driver.Value) (store.Record, int64, string) {
 	kind, ok1 := row[0].(string)
 	key, ok2 := row[1].(string)
 	rev, ok3 := row[2].(int64)
@@ -141,18 +143,18 @@ func check(s *summer, row []driver.Value) (store.Record, int64, string) {
 	sum, ok5 := row[4].(int64)
 	r := store.Record{Kind: kind, Key: key, Rev: uint64(rev), Data: data}
 	switch {
-	case !ok1 || !ok2 || !ok3 || !ok4 || !ok5:
+	case slices.Contains([]bool{ok1, ok2, ok3, ok4, ok5}, false):
 		return r, sum, "a column of the row has the wrong type"
 	case s.object(kind, key, r.Rev, data) != sum:
 		return r, sum, "the checksum of the row does not match its content"
 	case !json.Valid(data):
-		return r, sum, "the data of the row is not JSON"
+		return r, sum, "the data of the row is not valid JSON"
 	}
 	return r, sum, ""
 }
 
-// text makes a column printable, for reports.
-func text(v driver.Value) string {
+// columnText formats a column value for reports.
+func columnText(v driver.Value) string {
 	switch v := v.(type) {
 	case string:
 		if utf8.ValidString(v) {
@@ -160,7 +162,7 @@ func text(v driver.Value) string {
 		}
 		return fmt.Sprintf("%q", v)
 	case []byte:
-		return text(string(v))
+		return columnText(string(v))
 	}
 	return fmt.Sprint(v)
 }

@@ -11,16 +11,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// state is what the database knows about its own content. Rows and Digest (the
-// sum of all row checksums, modulo 2^64) prove on each load that exactly the rows
-// that were written are there: none lost, none from the past.
+// state summarizes the content of the database. On each load, Rows and Digest (the sum of all row checksums,
+// modulo 2^64) verify that the database has exactly the rows that were written, with none missing and none
+// stale.
 type state struct {
 	Rev    uint64 `json:"rev"`
 	Rows   uint64 `json:"rows"`
 	Digest uint64 `json:"digest"`
 }
 
-// leaseRow is the lease as stored; a free one has no holder.
+// leaseRow is the stored form of the lease. A free lease has no holder.
 type leaseRow struct {
 	Epoch  uint64    `json:"epoch"`
 	Holder string    `json:"holder,omitempty"`
@@ -34,13 +34,13 @@ const (
 )
 
 // errBadMeta means that a row of the meta table is missing or damaged.
-var errBadMeta = errors.New("the database's own record of itself is damaged")
+var errBadMeta = errors.New("the database metadata is damaged")
 
 // selectMeta reads a row of the meta table.
 const selectMeta = "SELECT value, sum FROM meta WHERE name = ?"
 
-// metaRow finds a row with the prepared statement, which every commit goes through.
-// Before it is prepared not even the table may be there.
+// metaRow queries a row of the meta table. Every commit does this, so it uses the prepared statement if there
+// is one. Before the statements are prepared, the table may not exist.
 func (c *conn) metaRow(ctx context.Context, name string) *sql.Row {
 	if c.getMeta == nil {
 		return c.c.QueryRowContext(ctx, selectMeta, name)
@@ -56,13 +56,13 @@ func readMeta(ctx context.Context, c *conn, name string, into any) error {
 		return fmt.Errorf("%w: %s is missing", errBadMeta, name)
 	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", name, err)
+		return fmt.Errorf("cannot read %s: %w", name, err)
 	}
 	return decodeMeta(name, value, sum, into)
 }
 
 func decodeMeta(name, value string, sum int64, into any) error {
-	var s summer
+	var s checksummer
 	if s.meta(name, value) != sum {
 		return fmt.Errorf("%w: checksum of %s does not match", errBadMeta, name)
 	}
@@ -75,11 +75,11 @@ func decodeMeta(name, value string, sum int64, into any) error {
 func (c *conn) writeMeta(ctx context.Context, name string, v any) error {
 	value, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("encode %s: %w", name, err)
+		return fmt.Errorf("cannot encode %s: %w", name, err)
 	}
 	sum := c.sum.meta(name, string(value))
 	if _, err := c.putMeta.ExecContext(ctx, name, string(value), sum); err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
+		return fmt.Errorf("cannot write %s: %w", name, err)
 	}
 	return nil
 }

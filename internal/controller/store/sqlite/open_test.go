@@ -60,10 +60,10 @@ func TestFilesArePrivate(t *testing.T) {
 	}
 }
 
-func TestSecondProcessIsToldWhoHoldsIt(t *testing.T) {
+func TestSecondOpenReportsLockHolder(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	d := mustOpen(t, path)
-	_, err := Open(t.Context(), path, quiet())
+	_, err := Open(t.Context(), path, discardLogger())
 	f, ok := apierror.As(err)
 	if !ok || !errors.Is(err, store.ErrHeld) || !strings.Contains(f.Cause, fmt.Sprintf("Process %d (", os.Getpid())) {
 		t.Errorf("second open: %v", err)
@@ -72,25 +72,25 @@ func TestSecondProcessIsToldWhoHoldsIt(t *testing.T) {
 	mustOpen(t, path)
 }
 
-func TestUnreachablePath(t *testing.T) {
+func TestInaccessiblePath(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for name, path := range map[string]string{"a directory": dir, "parent is a file": filepath.Join(file, "x.db")} {
-		_, err := Open(t.Context(), path, quiet())
+		_, err := Open(t.Context(), path, discardLogger())
 		if f, ok := apierror.As(err); !ok || f.Cause == "" || f.Correction == "" {
-			t.Errorf("%s: got %v, want a fault with cause and correction", name, err)
+			t.Errorf("%s: got %v, want an error with cause and correction", name, err)
 		}
 	}
 }
 
-func TestBadRowsAreKeptAside(t *testing.T) {
+func TestBadRowsAreQuarantined(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	d := mustOpen(t, path)
 	seed(t, d, 100)
-	var s summer
+	var s checksummer
 	mustExec(t, d, "UPDATE object SET data = x'7b7d' WHERE key = 'n00007'")
 	mustExec(t, d, "UPDATE object SET data = ?, sum = ? WHERE key = 'n00008'", []byte("{"), s.object("node", "n00008", 1, []byte("{")))
 	mustExec(t, d, "UPDATE object SET data = 'text' WHERE key = 'n00009'")
@@ -98,7 +98,7 @@ func TestBadRowsAreKeptAside(t *testing.T) {
 	for range 2 {
 		d = mustOpen(t, path)
 		snap, err := d.Load(t.Context())
-		if err != nil || len(snap.Records) != 97 || len(snap.Bad) != 3 || snap.Rev != 1 {
+		if err != nil || !hasCounts(snap, 1, 97, 3) {
 			t.Fatalf("%d records, bad %v, revision %d (%v)", len(snap.Records), snap.Bad, snap.Rev, err)
 		}
 		mustClose(t, d)
@@ -116,11 +116,11 @@ func TestBadRowsAreKeptAside(t *testing.T) {
 		t.Fatal(err)
 	}
 	if snap, err := d.Load(t.Context()); err != nil || len(snap.Bad) != 2 || len(snap.Records) != 98 {
-		t.Errorf("after writing one anew: bad %v (%v)", snap.Bad, err)
+		t.Errorf("after rewriting one record: bad %v (%v)", snap.Bad, err)
 	}
 }
 
-func TestOlderCopyIsNoticed(t *testing.T) {
+func TestStaleFileIsDetected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	d := mustOpen(t, path)
 	seed(t, d, 5)
@@ -135,36 +135,38 @@ func TestOlderCopyIsNoticed(t *testing.T) {
 	}
 	d = mustOpen(t, path)
 	snap, err := d.Load(t.Context())
-	if err != nil || len(snap.Records) != 5 || len(snap.Bad) == 0 || !strings.Contains(snap.Bad[0].Why, "revisions 2 to 2") || snap.Rev <= 2 {
+	reported := len(snap.Bad) > 0 && strings.Contains(snap.Bad[0].Reason, "revisions 2 to 2")
+	restored := len(snap.Records) == 5 && snap.Rev > 2
+	if err != nil || !restored || !reported {
 		t.Errorf("%d records at revision %d, bad %v (%v)", len(snap.Records), snap.Rev, snap.Bad, err)
 	}
 }
 
-func TestNewerSchemaIsRefused(t *testing.T) {
+func TestNewerSchemaIsRejected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	d := mustOpen(t, path)
 	if err := d.conn.writeMeta(t.Context(), metaSchema, 99); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, d)
-	_, err := Open(t.Context(), path, quiet())
+	_, err := Open(t.Context(), path, discardLogger())
 	if f, ok := apierror.As(err); !ok || !strings.Contains(f.Cause, "99") || f.Correction == "" {
-		t.Errorf("got %v, want a fault that names the version", err)
+		t.Errorf("got %v, want an error that names the version", err)
 	}
 }
 
-func TestUpgradeKeepsACopy(t *testing.T) {
+func TestUpgradeCreatesBackup(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	d := mustOpen(t, path)
 	seed(t, d, 5)
 	mustClose(t, d)
 	next := options{now: time.Now, migrations: append(migrations(), migration{version: 2, statements: []string{"CREATE TABLE more (a)"}})}
 	broken := options{now: time.Now, migrations: append(migrations(), migration{version: 2, statements: []string{"CREATE TABLE more (a)", "nonsense"}})}
-	if d, err := open(t.Context(), path, quiet(), broken); err == nil {
+	if d, err := open(t.Context(), path, discardLogger(), broken); err == nil {
 		mustClose(t, d)
-		t.Fatal("a migration that fails was taken for done")
+		t.Fatal("a failing migration was reported as successful")
 	}
-	d, err := open(t.Context(), path, quiet(), next)
+	d, err := open(t.Context(), path, discardLogger(), next)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,16 +175,16 @@ func TestUpgradeKeepsACopy(t *testing.T) {
 		t.Errorf("%d records, bad %v (%v)", len(snap.Records), snap.Bad, err)
 	}
 	mustClose(t, d)
-	copies := siblings(path, "before-v2")
-	if len(copies) == 0 {
-		t.Fatal("no copy was kept")
+	backups := siblings(path, "before-v2")
+	if len(backups) == 0 {
+		t.Fatal("no backup was created")
 	}
-	if snap, err := mustOpen(t, copies[0]).Load(t.Context()); err != nil || len(snap.Records) != 5 {
-		t.Errorf("the copy holds %d records (%v)", len(snap.Records), err)
+	if snap, err := mustOpen(t, backups[0]).Load(t.Context()); err != nil || len(snap.Records) != 5 {
+		t.Errorf("the backup has %d records (%v)", len(snap.Records), err)
 	}
 }
 
-func TestBackupsDailyAndFive(t *testing.T) {
+func TestDailyBackupRotation(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "holdfast.db")
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	opt := options{now: func() time.Time { return now }, migrations: migrations()}
@@ -191,7 +193,7 @@ func TestBackupsDailyAndFive(t *testing.T) {
 	mustClose(t, d)
 	for range 20 {
 		now = now.Add(13 * time.Hour)
-		d, err := open(t.Context(), path, quiet(), opt)
+		d, err := open(t.Context(), path, discardLogger(), opt)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -201,8 +203,8 @@ func TestBackupsDailyAndFive(t *testing.T) {
 	if len(got) != backupsKept {
 		t.Fatalf("backups are %q, want %d", got, backupsKept)
 	}
-	newest, err1 := ageOf(got[0])
-	oldest, err2 := ageOf(got[4])
+	newest, err1 := timestampOf(got[0])
+	oldest, err2 := timestampOf(got[4])
 	if err1 != nil || err2 != nil || newest.Sub(oldest) != 4*26*time.Hour {
 		t.Errorf("backups are %q, want the newest, 26 h apart", got)
 	}
@@ -213,7 +215,7 @@ func TestTotalLossFallsBackToBackup(t *testing.T) {
 	d := mustOpen(t, path)
 	seed(t, d, 50)
 	mustClose(t, d)
-	d = mustOpen(t, path) // makes the backup
+	d = mustOpen(t, path) // creates the backup
 	seed(t, d, 60)
 	mustClose(t, d)
 	for name, b := range map[string][]byte{"empty": nil, "garbage": []byte(strings.Repeat("garbage", 5000))} {
@@ -222,7 +224,9 @@ func TestTotalLossFallsBackToBackup(t *testing.T) {
 		}
 		d = mustOpen(t, path)
 		snap, err := d.Load(t.Context())
-		if err != nil || len(snap.Records) != 50 || len(snap.Bad) == 0 || !strings.Contains(snap.Bad[0].Why, "of revision 1;") || snap.Rev <= 2 {
+		reported := len(snap.Bad) > 0 && strings.Contains(snap.Bad[0].Reason, "at revision 1;")
+		restored := len(snap.Records) == 50 && snap.Rev > 2
+		if err != nil || !restored || !reported {
 			t.Errorf("%s: %d records at %d, bad %v (%v)", name, len(snap.Records), snap.Rev, snap.Bad, err)
 		}
 		mustClose(t, d)
@@ -238,32 +242,34 @@ func TestFullDatabase(t *testing.T) {
 	checkFull(t, d, l, big, func() { mustExec(t, d, "PRAGMA max_page_count = 1000000") })
 }
 
-// checkFull expects a write to find no space, and the same write to succeed later.
+// checkFull checks that a write fails with ErrFull, and that the same write succeeds after free is called.
 func checkFull(t *testing.T, d *DB, l store.Lease, cs []store.Change, free func()) {
 	t.Helper()
 	for range 3 {
 		if _, err := d.Apply(t.Context(), l, 1, cs); !errors.Is(err, store.ErrFull) {
 			t.Fatalf("apply without space: %v, want ErrFull", err)
 		}
-		if snap, err := d.Load(t.Context()); err != nil || snap.Rev != 1 || len(snap.Records) != 10 || len(snap.Bad) > 0 {
+		if snap, err := d.Load(t.Context()); err != nil || !hasCounts(snap, 1, 10, 0) {
 			t.Fatalf("content without space: %d records at %d, bad %v (%v)", len(snap.Records), snap.Rev, snap.Bad, err)
 		}
 	}
 	free()
 	if _, err := d.Apply(t.Context(), l, 1, cs); err != nil {
-		t.Fatalf("apply with space again: %v", err)
+		t.Fatalf("apply after freeing space: %v", err)
 	}
 	mustClose(t, d)
 	d = mustOpen(t, d.path)
-	if snap, err := d.Load(t.Context()); err != nil || snap.Rev != 2 || len(snap.Records) != 12 || len(d.Did()) > 0 {
-		t.Errorf("content after all: %d records at %d (%v), %q", len(snap.Records), snap.Rev, err, d.Did())
+	snap, err := d.Load(t.Context())
+	stored := snap.Rev == 2 && len(snap.Records) == 12
+	if err != nil || !stored || len(d.Repairs()) > 0 {
+		t.Errorf("final content: %d records at %d (%v), %q", len(snap.Records), snap.Rev, err, d.Repairs())
 	}
 }
 
 func TestFullFileSystem(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
-		t.Skipf("a file system of limited size cannot be mounted here: %v", err)
+		t.Skipf("cannot mount a size-limited file system: %v", err)
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 	d := mustOpen(t, filepath.Join(dir, "holdfast.db"))
@@ -280,10 +286,10 @@ func TestFullFileSystem(t *testing.T) {
 	})
 }
 
-// TestWriteErrorLeavesNoDoubtAfterLoad lets the log hit a file size limit, which
-// is an I/O error to SQLite.
-func TestWriteErrorLeavesNoDoubtAfterLoad(t *testing.T) {
-	if !inOwnProcess(t) {
+// TestLoadResolvesUnknownOutcome makes the write-ahead log hit a file size limit, which SQLite reports as an
+// I/O error, and checks that the store recovers.
+func TestLoadResolvesUnknownOutcome(t *testing.T) {
+	if !inSubprocess(t) {
 		return
 	}
 	d := mustOpen(t, filepath.Join(t.TempDir(), "holdfast.db"))
@@ -296,18 +302,17 @@ func TestWriteErrorLeavesNoDoubtAfterLoad(t *testing.T) {
 	if !errors.Is(err, store.ErrUnknownOutcome) {
 		t.Fatalf("apply with an I/O error: %v, want ErrUnknownOutcome", err)
 	}
-	if snap, err := d.Load(t.Context()); err != nil || snap.Rev != 1 || len(snap.Records) != 2000 || len(snap.Bad) > 0 {
-		t.Fatalf("content after it: %d records at %d, bad %v (%v)", len(snap.Records), snap.Rev, snap.Bad, err)
+	if snap, err := d.Load(t.Context()); err != nil || !hasCounts(snap, 1, 2000, 0) {
+		t.Fatalf("content after the error: %d records at %d, bad %v (%v)", len(snap.Records), snap.Rev, snap.Bad, err)
 	}
 	if _, err := d.Apply(t.Context(), l, 1, cs); err != nil {
-		t.Errorf("apply after it: %v", err)
+		t.Errorf("apply after the error: %v", err)
 	}
 }
 
-// inOwnProcess runs the calling test in a process of its own and tells whether this
-// is that process: a file size limit holds for a whole process, and "go test" has its
-// tests write a log of their own.
-func inOwnProcess(t *testing.T) bool {
+// inSubprocess runs the calling test in a subprocess and reports whether this is that subprocess. A file size
+// limit applies to the entire process, and "go test" makes the test process write a log file.
+func inSubprocess(t *testing.T) bool {
 	t.Helper()
 	const env = "HOLDFAST_TEST_SQLITE_ALONE"
 	if os.Getenv(env) != "" {
@@ -338,4 +343,9 @@ func withFileLimit(t *testing.T, limit int64, f func() error) error {
 		t.Fatal(err)
 	}
 	return err
+}
+
+// hasCounts reports whether snap is at the given revision and has the given numbers of records and bad records.
+func hasCounts(snap store.Snapshot, rev uint64, records, bad int) bool {
+	return snap.Rev == rev && len(snap.Records) == records && len(snap.Bad) == bad
 }

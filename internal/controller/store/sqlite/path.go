@@ -13,42 +13,43 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// prepare makes the directory and refuses a path that cannot be a database.
-func prepare(path string) error {
+// preparePath creates the database's directory and rejects a path that cannot be a database.
+func preparePath(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return unreachable(path, err)
+		return inaccessibleError(path, err)
 	}
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return unreachable(path, err)
+		return inaccessibleError(path, err)
 	case !info.Mode().IsRegular():
-		return unreachable(path, fmt.Errorf("it is not a regular file but %s", info.Mode().Type()))
+		return inaccessibleError(path, fmt.Errorf("it is not a regular file but %s", info.Mode().Type()))
 	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
-		return unreachable(path, err)
+		return inaccessibleError(path, err)
 	}
 	if err := errors.Join(f.Chmod(0o600), f.Close()); err != nil {
-		return unreachable(path, err)
+		return inaccessibleError(path, err)
 	}
 	return nil
 }
 
-// unreachable is the one kind of fault that keeps a database from opening.
-func unreachable(path string, err error) error {
+// inaccessibleError returns the error for a database that cannot be opened, with a correction that fits the
+// cause.
+func inaccessibleError(path string, err error) error {
 	f := apierror.New(v1.FailSQL, "The database %s cannot be opened.", path).Because("%v", err).Wrap(err)
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, store.ErrFull):
-		return f.Fix("Free some space on the file system of %s, then start again; nothing is lost.", filepath.Dir(path))
+		return f.Fix("Free some space on the file system of %s, then start again; no data was lost.", filepath.Dir(path))
 	case errors.Is(err, fs.ErrPermission):
 		return f.Fix("Give the controller's user read and write access to %s and its directory.", path)
 	case errors.Is(err, syscall.EROFS):
-		return f.Fix("Mount the file system of %s writable.", filepath.Dir(path))
+		return f.Fix("Mount the file system of %s read-write.", filepath.Dir(path))
 	}
-	return f.Fix("Name a file in a directory that the controller may write to; its directory is made if missing.")
+	return f.Fix("Specify a file in a directory that the controller can write to. The directory is created if it does not exist.")
 }
 
 func exists(path string) bool {

@@ -16,68 +16,69 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/atomicfile"
 )
 
-// stamp names files by time in UTC so that they sort by age.
-const stamp = "20060102T150405.000Z"
+// timestampLayout is the UTC timestamp format in file names. The names sort by age.
+const timestampLayout = "20060102T150405.000Z"
 
-// salvage replaces a damaged database by a new file and keeps the damaged file. The new file has the
-// records that SQLite can still read if they are provably complete, and otherwise the newest state that
-// the backups provide.
+// salvage replaces a damaged database with a new file and keeps the damaged file. The new file contains the
+// records that SQLite can still read if they are provably complete, and otherwise the newest state that the
+// backups provide.
 func (d *DB) salvage(ctx context.Context, broken []string) error {
 	mark := watermark{d.lock.rev, d.lock.epoch}
 	c, err := readDamaged(ctx, d.path)
 	if err != nil {
 		return err
 	}
-	if err := checkVersion(d.path, c.schema, newest(d.opt.migrations)); err != nil {
+	if err := checkVersion(d.path, c.schema, latestVersion(d.opt.migrations)); err != nil {
 		return err
 	}
 	c.setRecords(c.records)
-	losses, missing := c.losses(mark), len(c.missing(mark))+len(c.bad) > 0
+	losses, missing := c.losses(mark), len(c.missingRecords(mark))+len(c.bad) > 0
 	if checkWALFile(d.path) != "" {
 		losses, missing = append(losses, "the changes after the damage in the write-ahead log are missing"), true
 	}
 	if missing {
 		losses = append(losses, d.restore(ctx, &c))
 	}
-	c.settle(mark, len(losses) > 0)
-	aside := d.path + ".damaged-" + d.opt.now().UTC().Format(stamp)
-	d.file(ctx, &c, broken, losses, missing, aside)
+	c.resetMeta(mark, len(losses) > 0)
+	damagedPath := d.path + ".damaged-" + d.opt.now().UTC().Format(timestampLayout)
+	d.reportSalvage(ctx, &c, broken, losses, missing, damagedPath)
 	if err := d.build(ctx, &c); err != nil {
 		return err
 	}
-	for _, step := range swapSteps(d.path, aside) {
+	for _, step := range swapSteps(d.path, damagedPath) {
 		if err := step(); err != nil {
-			return unreachable(d.path, err)
+			return inaccessibleError(d.path, err)
 		}
 	}
-	d.keep(c)
+	d.cacheSnapshot(c)
 	return nil
 }
 
-// file writes the report: what was damaged, what is lost, where the rest lies.
-func (d *DB) file(ctx context.Context, c *content, broken, losses []string, missing bool, aside string) {
-	verdict := "All records were recovered."
+// reportSalvage adds a report to c that says what was damaged, what was lost, and where the damaged file is
+// kept.
+func (d *DB) reportSalvage(ctx context.Context, c *content, broken, losses []string, missing bool, damagedPath string) {
+	summary := "All records were recovered."
 	if len(losses) > 0 {
-		verdict = fmt.Sprintf("%d records were recovered. Lost: %s.", len(c.records), strings.Join(losses, "; "))
+		summary = fmt.Sprintf("%d records were recovered. Lost: %s.", len(c.records), strings.Join(losses, "; "))
 	} else if len(c.bad) > 0 {
-		verdict = fmt.Sprintf("%d records were recovered, %d could not be read.", len(c.records), len(c.bad))
+		summary = fmt.Sprintf("%d records were recovered, %d could not be read.", len(c.records), len(c.bad))
 	}
-	why := fmt.Sprintf("The database file was damaged (%s) and has been rebuilt. %s The damaged file is kept as %s.",
-		strings.Join(broken, "; "), verdict, aside)
-	about := quarantined{Why: why}
+	reason := fmt.Sprintf("The database file was damaged (%s) and has been rebuilt. %s The damaged file is kept as %s.",
+		strings.Join(broken, "; "), summary, damagedPath)
+	report := quarantined{Reason: reason}
 	if missing {
-		about.Data = []byte(lost)
+		report.Data = []byte(lostMarker)
 	}
-	all := append([]quarantined{about}, c.bad...)
+	all := append([]quarantined{report}, c.bad...)
 	for i := range all {
 		all[i].At = d.opt.now().UnixNano()
-		d.note(ctx, "%s", describe(all[i]))
+		d.noteRepair(ctx, "%s", describe(all[i]))
 	}
 	c.quarantine, c.bad = append(c.quarantine, all...), nil
 }
 
-// restore replaces the records of c by those of the newest backup, unless c is consistent and at least
-// as new. It returns a description of the result.
+// restore replaces the records of c with those of the newest backup, unless c is consistent and at least as
+// new. It returns a description of the result.
 func (d *DB) restore(ctx context.Context, c *content) string {
 	backup, source := d.newestBackup(ctx)
 	consistent := c.stateOK && len(c.rowLosses())+len(c.bad) == 0
@@ -87,7 +88,7 @@ func (d *DB) restore(ctx context.Context, c *content) string {
 	c.setRecords(backup.Records)
 	c.bad = nil
 	c.state.Rev = max(c.state.Rev, backup.Rev)
-	return fmt.Sprintf("the records were restored from %s, of revision %d; any later changes are missing", source, backup.Rev)
+	return fmt.Sprintf("the records were restored from %s, at revision %d; any later changes are missing", source, backup.Rev)
 }
 
 // newestBackup returns the newest state that the backups provide, and its source. Without a usable
@@ -102,8 +103,8 @@ func (d *DB) newestBackup(ctx context.Context) (newest store.Snapshot, source st
 		}
 	}
 	for _, name := range d.backups() {
-		old, broken, err := readSound(ctx, name)
-		if err != nil || len(broken) > 0 || len(old.missing(watermark{})) > 0 {
+		old, broken, err := readChecked(ctx, name)
+		if err != nil || len(broken) > 0 || len(old.missingRecords(watermark{})) > 0 {
 			continue
 		}
 		if old.state.Rev > newest.Rev {
@@ -123,19 +124,19 @@ func (c *content) setRecords(records []store.Record) {
 	})
 	c.records = slices.CompactFunc(c.records, func(a, b store.Record) bool { return a.Kind == b.Kind && a.Key == b.Key })
 	c.digest = 0
-	var s summer
+	var s checksummer
 	for _, r := range c.records {
 		c.digest += uint64(s.object(r.Kind, r.Key, r.Rev, r.Data))
 	}
 }
 
-// swapSteps put <db>.new in the place of the damaged database. After a crash
-// between any two of them the next start ends in the same place: up to the rename
-// to .salvaged it salvages again, from then on it finishes the swap.
-func swapSteps(path, aside string) []func() error {
+// swapSteps returns the steps that replace the damaged database with <db>.new. A crash between any two steps
+// is safe: before the rename to .salvaged the next start salvages again, and after it the next start finishes
+// the swap.
+func swapSteps(path, damagedPath string) []func() error {
 	return []func() error{
-		func() error { return keepFile(path, aside) },
-		func() error { return keepFile(path+"-wal", aside+"-wal") },
+		func() error { return linkOrCopy(path, damagedPath) },
+		func() error { return linkOrCopy(path+"-wal", damagedPath+"-wal") },
 		func() error { return atomicfile.SyncDir(filepath.Dir(path)) },
 		func() error { return os.Rename(path+newSuffix, path+salvagedSuffix) },
 		func() error { return atomicfile.SyncDir(filepath.Dir(path)) },
@@ -143,8 +144,8 @@ func swapSteps(path, aside string) []func() error {
 	}
 }
 
-// finishSwap completes a swap that a crash has interrupted. The old log must be
-// gone before the new file takes the name, or SQLite would replay it into it.
+// finishSwap completes a swap, including a swap interrupted by a crash. The old write-ahead log must be
+// deleted before the new file is renamed, or SQLite would replay the log into the new file.
 func finishSwap(path string) error {
 	if !exists(path + salvagedSuffix) {
 		return nil
@@ -157,8 +158,8 @@ func finishSwap(path string) error {
 	return errors.Join(atomicfile.SyncDir(filepath.Dir(path)), os.Rename(path+salvagedSuffix, path), atomicfile.SyncDir(filepath.Dir(path)))
 }
 
-// keepFile gives a file a second name, or copies it where that cannot be done.
-func keepFile(from, to string) error {
+// linkOrCopy hard-links a file, or copies it if linking fails.
+func linkOrCopy(from, to string) error {
 	if !exists(from) || exists(to) || os.Link(from, to) == nil {
 		return nil
 	}
@@ -175,8 +176,8 @@ func keepFile(from, to string) error {
 	return errors.Join(err, dst.Sync(), dst.Close())
 }
 
-// ageOf is when a file named by a stamp was made.
-func ageOf(name string) (time.Time, error) {
+// timestampOf returns the time encoded in a file name.
+func timestampOf(name string) (time.Time, error) {
 	i := strings.LastIndexByte(name, '-')
-	return time.Parse(stamp, name[i+1:])
+	return time.Parse(timestampLayout, name[i+1:])
 }

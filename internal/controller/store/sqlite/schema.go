@@ -9,19 +9,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// migration takes the schema to its version. Migrations are own code, not a
-// library's: the version must lie in a row with a checksum, because a damaged
-// version must not keep a database from opening, and there is one dialect only.
+// migration upgrades the schema to its version. No migration library is used, because there is only one SQL
+// dialect and because the version must be in a checksummed row: a damaged version must not prevent the
+// database from opening.
 type migration struct {
 	version    int
 	statements []string
 }
 
-// migrations are all steps in order; the last one is the schema of this program.
+// migrations returns all migrations in order. The last migration produces the current schema.
 //
-// All tables are WITHOUT ROWID: one b-tree a table means that there is no index
-// that can disagree with its table, and a row is found in one place when a
-// damaged file is read page by page. The meta table's layout never changes.
+// All tables are WITHOUT ROWID. With a single b-tree per table, no index can disagree with its table, and
+// each row is in only one place when a damaged file is read page by page. The layout of the meta table never
+// changes.
 func migrations() []migration {
 	return []migration{{version: 1, statements: []string{
 		`CREATE TABLE meta (name TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL, sum INTEGER NOT NULL) WITHOUT ROWID`,
@@ -33,20 +33,20 @@ func migrations() []migration {
 	}}}
 }
 
-// newest is the schema version that a list of migrations leads to.
-func newest(ms []migration) int { return ms[len(ms)-1].version }
+// latestVersion returns the schema version that a list of migrations produces.
+func latestVersion(ms []migration) int { return ms[len(ms)-1].version }
 
-// checkVersion refuses a database that a newer program has written.
-func checkVersion(path string, have, known int) error {
-	if have <= known {
+// checkVersion rejects a database written by a newer version of Holdfast.
+func checkVersion(path string, version, supported int) error {
+	if version <= supported {
 		return nil
 	}
 	return apierror.New(v1.FailSQL, "The database %s cannot be used by this version of Holdfast.", path).
-		Because("Its schema version is %d; this program knows versions up to %d.", have, known).
-		Fix("Start the newer version again, or put back a copy from before the upgrade (%s.before-v*).", path)
+		Because("Its schema version is %d; this version supports schema versions up to %d.", version, supported).
+		Fix("Start the newer version again, or restore the backup from before the upgrade (%s.before-v*).", path)
 }
 
-// migrate brings the schema from a version to the newest in one transaction.
+// migrate upgrades the schema from the given version to the latest, in one transaction.
 func (c *conn) migrate(ctx context.Context, from int, ms []migration) error {
 	return c.write(ctx, func(ctx context.Context) error {
 		for _, m := range ms {
@@ -55,37 +55,38 @@ func (c *conn) migrate(ctx context.Context, from int, ms []migration) error {
 			}
 			for _, s := range m.statements {
 				if _, err := c.c.ExecContext(ctx, s); err != nil {
-					return fmt.Errorf("change schema to version %d: %w", m.version, err)
+					return fmt.Errorf("cannot migrate the schema to version %d: %w", m.version, err)
 				}
 			}
 		}
 		if err := c.prepare(ctx); err != nil {
 			return err
 		}
-		return c.writeMeta(ctx, metaSchema, newest(ms))
+		return c.writeMeta(ctx, metaSchema, latestVersion(ms))
 	})
 }
 
-// upgrade migrates an older database, after keeping a copy of it.
+// upgrade backs up and migrates a database with an older schema.
 func (d *DB) upgrade(ctx context.Context) error {
-	var have int
-	switch err := readMeta(ctx, d.conn, metaSchema, &have); {
+	var version int
+	switch err := readMeta(ctx, d.conn, metaSchema, &version); {
 	case errors.Is(err, errBadMeta):
-		// Heal writes it again; what no known schema has lost was found before.
-		have = newest(d.opt.migrations)
+		// quarantineBadRows rewrites the version. A file that does not match a known schema was detected
+		// earlier.
+		version = latestVersion(d.opt.migrations)
 	case err != nil:
 		return err
 	}
-	if err := checkVersion(d.path, have, newest(d.opt.migrations)); err != nil {
+	if err := checkVersion(d.path, version, latestVersion(d.opt.migrations)); err != nil {
 		return err
 	}
-	if have == newest(d.opt.migrations) {
+	if version == latestVersion(d.opt.migrations) {
 		return nil
 	}
-	file, err := d.copyTo(ctx, fmt.Sprintf("before-v%d", newest(d.opt.migrations)))
+	file, err := d.copyTo(ctx, fmt.Sprintf("before-v%d", latestVersion(d.opt.migrations)))
 	if err != nil {
-		return fmt.Errorf("copy database before changing its schema: %w", err)
+		return fmt.Errorf("cannot back up the database before the schema migration: %w", err)
 	}
-	d.log.InfoContext(ctx, "database schema changes", "from", have, "to", newest(d.opt.migrations), "copy", file)
-	return d.conn.migrate(ctx, have, d.opt.migrations)
+	d.log.InfoContext(ctx, "migrating the database schema", "from", version, "to", latestVersion(d.opt.migrations), "copy", file)
+	return d.conn.migrate(ctx, version, d.opt.migrations)
 }

@@ -1,11 +1,10 @@
-// Package sqlite keeps the controller's state in one SQLite file. It is the
-// default back end: no server, no cgo, one file that can be copied.
+// Package sqlite stores the controller's state in a single SQLite file. It is the default backend, and needs
+// neither a server nor cgo.
 //
-// Invariant: the database always opens. What can be read is served, what cannot is
-// kept aside and reported, and what is missing is noticed, because the database
-// carries a checksum for each row and a digest of all rows. It must not delete
-// anything that was not read and written elsewhere first, and must not know what
-// the records mean.
+// Invariants: the database always opens. Readable records are served, and unreadable records are quarantined
+// and reported. Missing records are detected, because each row has a checksum and the database has a digest
+// of all rows. The package must not delete data before it has been saved elsewhere, and must not interpret
+// the records.
 package sqlite
 
 import (
@@ -31,15 +30,15 @@ type DB struct {
 	mu     sync.Mutex
 	conn   *conn
 	closed bool
-	// loaded is what opening has read, so that the first Load need not read again.
-	loaded *store.Snapshot
-	did    []string
-	// file is the database file as it was seen last, to notice another one in its place.
-	seen os.FileInfo
-	// rescued is the copy that was made of a file that has lost its name.
+	// loaded caches the content read by Open, so that the first Load does not read it again.
+	loaded  *store.Snapshot
+	repairs []string
+	// fileInfo is the last observed state of the database file, for detecting that the file was replaced.
+	fileInfo os.FileInfo
+	// rescued is the path of the copy that was saved after the database file was unlinked.
 	rescued string
-	// doubt tells that a write has failed in a way that may leave a hole in the log.
-	doubt bool
+	// needsCheckpoint is set after a failed write that may have left a hole in the write-ahead log.
+	needsCheckpoint bool
 }
 
 var _ store.Store = (*DB)(nil)
@@ -48,13 +47,13 @@ type options struct {
 	now        func() time.Time
 	migrations []migration
 	restore    Restore
-	// pragma is run on the connection, for tests.
+	// pragma is executed on the connection. It is used by tests.
 	pragma string
 }
 
-// Open opens or makes the database at a path. It fails only with a fault that
-// says why the path cannot be used: not reachable, in use (store.ErrHeld), no
-// space, or written by a newer version.
+// Open opens or creates the database at path. It fails only if the path is inaccessible, the database is in
+// use (store.ErrHeld), there is no space, or the database was written by a newer version. The error explains
+// the cause.
 func Open(ctx context.Context, path string, logger *slog.Logger) (*DB, error) {
 	return open(ctx, path, logger, options{now: time.Now, migrations: migrations()})
 }
@@ -71,9 +70,9 @@ func OpenWithRestore(ctx context.Context, path string, logger *slog.Logger, rest
 func open(ctx context.Context, path string, logger *slog.Logger, opt options) (*DB, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
-		return nil, unreachable(path, err)
+		return nil, inaccessibleError(path, err)
 	}
-	if err := prepare(abs); err != nil {
+	if err := preparePath(abs); err != nil {
 		return nil, err
 	}
 	lk, err := takeLock(abs)
@@ -87,10 +86,10 @@ func open(ctx context.Context, path string, logger *slog.Logger, opt options) (*
 	return d, nil
 }
 
-// start finds out what state the files are in and brings them into order.
+// start examines the database files, and creates, salvages or opens the database as needed.
 func (d *DB) start(ctx context.Context) error {
 	if err := finishSwap(d.path); err != nil {
-		return unreachable(d.path, err)
+		return inaccessibleError(d.path, err)
 	}
 	h, err := d.examine(ctx)
 	if err != nil {
@@ -112,27 +111,27 @@ func (d *DB) start(ctx context.Context) error {
 			return err
 		}
 	}
-	if d.seen, err = os.Stat(d.path); err != nil {
-		return unreachable(d.path, err)
+	if d.fileInfo, err = os.Stat(d.path); err != nil {
+		return inaccessibleError(d.path, err)
 	}
 	d.backup(ctx)
 	return nil
 }
 
-// openHealthy opens a file whose structure is sound and moves bad rows aside.
+// openHealthy opens a structurally intact file and quarantines its bad rows.
 func (d *DB) openHealthy(ctx context.Context, h health) error {
 	err := d.reconnect(ctx)
 	if err == nil {
 		err = d.upgrade(ctx)
 	}
 	if err == nil {
-		err = d.heal(ctx, h.content)
+		err = d.quarantineBadRows(ctx, h.content)
 	}
-	if err == nil || !damaged(err) {
+	if err == nil || !isCorruption(err) {
 		return err
 	}
 	if err := errors.Join(d.conn.close()); err != nil {
-		d.log.WarnContext(ctx, "damaged database does not close", "err", err)
+		d.log.WarnContext(ctx, "failed to close the damaged database", "err", err)
 	}
 	d.conn = nil
 	return d.salvage(ctx, []string{err.Error()})
@@ -141,7 +140,7 @@ func (d *DB) openHealthy(ctx context.Context, h health) error {
 func (d *DB) reconnect(ctx context.Context) error {
 	c, err := connect(ctx, d.path, false)
 	if err != nil {
-		return d.openFault(err)
+		return d.openError(err)
 	}
 	d.conn = c
 	if d.opt.pragma != "" {
@@ -150,22 +149,23 @@ func (d *DB) reconnect(ctx context.Context) error {
 		}
 	}
 	if err := c.prepare(ctx); err != nil {
-		return d.openFault(err)
+		return d.openError(err)
 	}
 	return nil
 }
 
-// openFault keeps what salvage can mend apart from what only the user can.
-func (d *DB) openFault(err error) error {
-	if err == nil || damaged(err) {
+// openError returns corruption errors unchanged, so that the database is salvaged, and converts other errors
+// to errors for the user.
+func (d *DB) openError(err error) error {
+	if err == nil || isCorruption(err) {
 		return err
 	}
-	return unreachable(d.path, classify(err))
+	return inaccessibleError(d.path, classify(err))
 }
 
-// ready says whether the store can be used, and opens the file again after an
-// error that may have left the connection in doubt.
-func (d *DB) ready(ctx context.Context) error {
+// ensureReady returns an error if the store cannot be used. It reopens the file if the connection was dropped
+// after a failed write.
+func (d *DB) ensureReady(ctx context.Context) error {
 	if d.closed {
 		return errors.New("the database is closed")
 	}
@@ -173,41 +173,41 @@ func (d *DB) ready(ctx context.Context) error {
 		return err
 	}
 	if d.conn != nil {
-		return d.intact(ctx)
+		return d.checkFile(ctx)
 	}
-	if err := d.intact(ctx); err != nil {
+	if err := d.checkFile(ctx); err != nil {
 		return err
 	}
 	if err := d.reconnect(ctx); err != nil {
 		return err
 	}
-	return d.flush(ctx)
+	return d.checkpointAfterFailure(ctx)
 }
 
-// failed classifies the error of a write. After an unknown outcome the connection
-// is dropped: what is on disk must be read anew.
-func (d *DB) failed(err error) error {
+// handleWriteError classifies a write error. After an unknown outcome it drops the connection, so that the
+// state is read from disk again.
+func (d *DB) handleWriteError(err error) error {
 	err = classify(err)
 	if errors.Is(err, store.ErrUnknownOutcome) {
-		d.doubt = true
+		d.needsCheckpoint = true
 		err = errors.Join(err, d.conn.close())
 		d.conn = nil
 	}
 	return err
 }
 
-// Did lists what opening did beyond opening: rows moved aside, losses, rescue.
-func (d *DB) Did() []string {
+// Repairs lists the repairs that Open made, such as quarantined rows, detected losses and salvage.
+func (d *DB) Repairs() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return append([]string(nil), d.did...)
+	return append([]string(nil), d.repairs...)
 }
 
-// did notes something that the user should know, and logs it.
-func (d *DB) note(ctx context.Context, format string, args ...any) {
-	what := fmt.Sprintf(format, args...)
-	d.did = append(d.did, what)
-	d.log.WarnContext(ctx, "database repaired", "op", what, "path", d.path)
+// noteRepair records and logs a repair that the user should know about.
+func (d *DB) noteRepair(ctx context.Context, format string, args ...any) {
+	message := fmt.Sprintf(format, args...)
+	d.repairs = append(d.repairs, message)
+	d.log.WarnContext(ctx, "database repaired", "op", message, "path", d.path)
 }
 
 // Close implements store.Store. Closing twice is fine.

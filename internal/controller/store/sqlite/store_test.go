@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/storetest"
 )
 
-func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 func mustOpen(t testing.TB, path string) *DB {
 	t.Helper()
-	d, err := Open(t.Context(), path, quiet())
+	d, err := Open(t.Context(), path, discardLogger())
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -39,8 +39,8 @@ func TestStore(t *testing.T) {
 		return d, func() store.Store {
 			mustClose(t, d)
 			d = mustOpen(t, path)
-			if did := d.Did(); len(did) > 0 {
-				t.Errorf("a sound database was repaired: %q", did)
+			if repairs := d.Repairs(); len(repairs) > 0 {
+				t.Errorf("an intact database was repaired: %q", repairs)
 			}
 			return d
 		}

@@ -8,9 +8,9 @@ const (
 	frameHeader = 24
 )
 
-// checkWAL verifies the checksums of a write-ahead log and describes the damage, or returns "" if there
-// is none. SQLite itself silently ignores all transactions after a damaged frame. A log that merely ends
-// in the middle of a transaction is intact: that is what a crash leaves behind.
+// checkWAL verifies the checksums of a write-ahead log and describes the damage, or returns "" if there is
+// none. SQLite itself silently ignores all transactions after a damaged frame. A log that merely ends in the
+// middle of a transaction is intact, because that is the normal result of a crash.
 func checkWAL(b []byte) string {
 	const frameSize = frameHeader + pageSize
 	if len(b) < walHeader+frameSize {
@@ -26,7 +26,7 @@ func checkWAL(b []byte) string {
 		current := string(frame[8:16]) == salt // other frames are from before the last checkpoint
 		if valid {
 			sum = sum.add(frame[:8]).add(frame[frameHeader:])
-			valid = current && sum.is(frame[16:24])
+			valid = current && sum.matches(frame[16:24])
 		}
 		isCommit := binary.BigEndian.Uint32(frame[4:]) != 0
 		if current && isCommit && !valid {
@@ -50,11 +50,11 @@ func (w walChecksum) add(p []byte) walChecksum {
 	return w
 }
 
-func (w walChecksum) is(p []byte) bool {
+func (w walChecksum) matches(p []byte) bool {
 	return binary.BigEndian.Uint32(p) == w.a && binary.BigEndian.Uint32(p[4:]) == w.b
 }
 
-// walSum checks the log's header and starts its checksum.
+// walSum returns the checksum of the log's header and reports whether the header is valid.
 func walSum(b []byte) (walChecksum, bool) {
 	w := walChecksum{order: binary.LittleEndian}
 	magic := binary.BigEndian.Uint32(b)
@@ -62,6 +62,6 @@ func walSum(b []byte) (walChecksum, bool) {
 		w.order = binary.BigEndian
 	}
 	w = w.add(b[:24])
-	ok := magic&^1 == 0x377f0682 && w.is(b[24:]) && binary.BigEndian.Uint32(b[4:]) == 3007000
+	ok := magic&^1 == 0x377f0682 && w.matches(b[24:]) && binary.BigEndian.Uint32(b[4:]) == 3007000
 	return w, ok && binary.BigEndian.Uint32(b[8:]) == pageSize
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// Bench measures commits of eight records, as one spawned volume leads to, on a database of
-// 30 000, and how long it takes to read all of them.
+// Bench measures two operations on a database of 30,000 records: a commit of eight records, which is the size
+// of spawning one volume, and loading all records.
 func Bench(b *testing.B, st store.Store) {
 	const rows = 30_000
 	l, err := st.Lead(b.Context(), "bench", time.Now(), time.Hour)

@@ -89,11 +89,11 @@ func testUnicode(t *testing.T, open Open) {
 	}
 	for i, k := range keys {
 		if got["kind "+k+"|"+k] != fmt.Sprint(i) {
-			t.Errorf("key %q came back as %q, want %d", k, got["kind "+k+"|"+k], i)
+			t.Errorf("key %q has data %q, want %d", k, got["kind "+k+"|"+k], i)
 		}
 	}
 	if len(snap.Records) != len(keys) || len(snap.Bad) != 0 {
-		t.Errorf("%d records and %v bad, want %d and none", len(snap.Records), snap.Bad, len(keys))
+		t.Errorf("got %d records and bad records %v, want %d records and no bad records", len(snap.Records), snap.Bad, len(keys))
 	}
 }
 
@@ -128,7 +128,7 @@ func testLargeBatch(t *testing.T, open Open) {
 	}
 	for _, r := range snap.Records {
 		if len(r.Data) != sizes[r.Key] || r.Rev != 1 {
-			t.Fatalf("record %s has %d bytes of revision %d, want %d of 1", r.Key, len(r.Data), r.Rev, sizes[r.Key])
+			t.Fatalf("record %s has %d bytes at revision %d, want %d bytes at revision 1", r.Key, len(r.Data), r.Rev, sizes[r.Key])
 		}
 	}
 }
@@ -147,27 +147,27 @@ func testBadChange(t *testing.T, open Open) {
 	st, _ := open(t)
 	l := lead(t, st, "a", start)
 	for name, bad := range map[string]store.Change{
-		"no kind":         put("", "a", `1`),
-		"no key":          put("k", "", `1`),
-		"key is not text": put("k", "a\xff", `1`),
-		"data is no JSON": put("k", "a", `{"a":`),
-		"data is empty":   {Kind: "k", Key: "a", Data: []byte{}},
+		"no kind":          put("", "a", `1`),
+		"no key":           put("k", "", `1`),
+		"key is not UTF-8": put("k", "a\xff", `1`),
+		"data is not JSON": put("k", "a", `{"a":`),
+		"data is empty":    {Kind: "k", Key: "a", Data: []byte{}},
 	} {
 		if _, err := st.Apply(t.Context(), l, 0, []store.Change{put("k", "first", `1`), bad}); err == nil {
-			t.Errorf("%s: was accepted", name)
+			t.Errorf("%s: change was accepted", name)
 		}
 		wantContent(t, st, 0)
 	}
 	apply(t, st, l, 0, put("k", "a", `1`))
 }
 
-func testCancelled(t *testing.T, open Open) {
+func testCanceled(t *testing.T, open Open) {
 	st, _ := open(t)
 	l := lead(t, st, "a", start)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := st.Apply(ctx, l, 0, []store.Change{put("k", "a", `1`)}); err == nil {
-		t.Error("a cancelled batch was accepted")
+		t.Error("a canceled batch was accepted")
 	}
 	wantContent(t, st, 0)
 	apply(t, st, l, 0, put("k", "a", `1`))

@@ -2,17 +2,17 @@ package storetest
 
 import "sync"
 
-// Mode is what happens to the request that a fault hits. The client never gets a response.
+// Mode determines what happens to the request that a fault hits. The client never gets a response.
 type Mode string
 
-// Modes of a fault.
+// Fault modes.
 const (
-	NotApplied Mode = "not applied"
-	Unanswered Mode = "applied but unanswered"
+	NotApplied   Mode = "not applied"
+	ResponseLost Mode = "applied without a response"
 	// BeforeRetry applies the request just before the next request.
 	BeforeRetry Mode = "applied before the retry"
-	// Late applies the request after the operation has returned, and again before every later request,
-	// which covers all delays in one run.
+	// Late applies the request after the operation has returned, and again before every later request. This
+	// covers all possible delays in one run.
 	Late Mode = "applied late"
 )
 
@@ -20,19 +20,20 @@ const (
 type Faults struct {
 	mu   sync.Mutex
 	mode Mode
-	// countdown is the number of requests up to and including the one that is hit.
+	// countdown is the number of requests up to and including the request that fails.
 	countdown int
 	hit       bool
 	// stall makes the server unresponsive from the fault until the operation has returned.
 	stall, stalled bool
-	// abort ends the current operation, in place of its timeout.
+	// abort cancels the current operation, so that the test does not wait for its timeout.
 	abort func()
-	// held requests are applied when the operation has returned, pending ones before the next request.
+	// Requests in held are applied when the operation has returned; requests in pending are applied before
+	// the next request.
 	held, pending []func(apply bool)
 }
 
-// Pass reports whether a request proceeds normally. Otherwise the caller fails it as a lost connection
-// would, and finish is called, possibly later and repeatedly, to send the request or to drop it.
+// Pass reports whether a request should proceed normally. If not, the caller must fail it as if the
+// connection were lost. finish is then called, possibly later and repeatedly, to apply or drop the request.
 func (f *Faults) Pass(finish func(apply bool)) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -46,8 +47,8 @@ func (f *Faults) Pass(finish func(apply bool)) bool {
 	}
 	f.hit, f.stalled = true, f.stall
 	switch f.mode {
-	case NotApplied, Unanswered:
-		finish(f.mode == Unanswered)
+	case NotApplied, ResponseLost:
+		finish(f.mode == ResponseLost)
 	case BeforeRetry:
 		f.pending = append(f.pending, finish)
 	case Late:
@@ -68,11 +69,11 @@ func (f *Faults) flush() {
 	}
 }
 
-// locked runs do while no request is being decided.
-func (f *Faults) locked(do func()) {
+// locked runs fn with mu held.
+func (f *Faults) locked(fn func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	do()
+	fn()
 }
 
 // resume ends a stall and applies the requests that were held.

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-func wantErr(t *testing.T, what string, err, want error) {
+func wantErr(t *testing.T, op string, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
-		t.Fatalf("%s: got error %v, want %q", what, err, want)
+		t.Fatalf("%s: got error %v, want %q", op, err, want)
 	}
 }
 
@@ -63,23 +63,23 @@ func testLeaseHeld(t *testing.T, open Open) {
 	st, _ := open(t)
 	l := lead(t, st, "a", start)
 	if l.Epoch == 0 || l.Holder != "a" || !l.Until.Equal(start.Add(ttl)) {
-		t.Errorf("lease is %+v, want a first epoch of a until %s", l, start.Add(ttl))
+		t.Errorf("lease = %+v, want a nonzero epoch held by a until %s", l, start.Add(ttl))
 	}
 	_, err := st.Lead(t.Context(), "b", start.Add(ttl-1), ttl)
-	wantErr(t, "lead while another is alive", err, store.ErrHeld)
+	wantErr(t, "lead while another lease is valid", err, store.ErrHeld)
 	apply(t, st, l, 0, put("k", "a", `1`))
 }
 
 func testLeaseRenewed(t *testing.T, open Open) {
 	st, _ := open(t)
 	first := lead(t, st, "a", start)
-	again := lead(t, st, "a", start.Add(ttl/2))
-	if again.Epoch != first.Epoch || !again.Until.Equal(start.Add(ttl/2+ttl)) {
-		t.Errorf("renewed lease is %+v, want epoch %d until %s", again, first.Epoch, start.Add(ttl/2+ttl))
+	renewed := lead(t, st, "a", start.Add(ttl/2))
+	if renewed.Epoch != first.Epoch || !renewed.Until.Equal(start.Add(ttl/2+ttl)) {
+		t.Errorf("renewed lease is %+v, want epoch %d until %s", renewed, first.Epoch, start.Add(ttl/2+ttl))
 	}
 	_, err := st.Lead(t.Context(), "b", start.Add(ttl+1), ttl)
 	wantErr(t, "lead after a renewal", err, store.ErrHeld)
-	// A write under the lease as it was before the renewal is still its holder's.
+	// The lease value from before the renewal is still valid for writes.
 	apply(t, st, first, 0, put("k", "a", `1`))
 }
 
@@ -88,16 +88,16 @@ func testLeaseExpires(t *testing.T, open Open) {
 	a := lead(t, st, "a", start)
 	b := lead(t, st, "b", start.Add(ttl))
 	if b.Epoch <= a.Epoch {
-		t.Errorf("epoch went from %d to %d, want it to grow", a.Epoch, b.Epoch)
+		t.Errorf("epoch went from %d to %d, want an increase", a.Epoch, b.Epoch)
 	}
 }
 
 func testLeaseSameName(t *testing.T, open Open) {
 	st, _ := open(t)
 	a := lead(t, st, "a", start)
-	again := lead(t, st, "a", start.Add(ttl))
-	if again.Epoch <= a.Epoch {
-		t.Errorf("epoch went from %d to %d, want it to grow", a.Epoch, again.Epoch)
+	second := lead(t, st, "a", start.Add(ttl))
+	if second.Epoch <= a.Epoch {
+		t.Errorf("epoch went from %d to %d, want an increase", a.Epoch, second.Epoch)
 	}
 	_, err := st.Apply(t.Context(), a, 0, []store.Change{put("k", "a", `1`)})
 	wantErr(t, "apply with the expired epoch", err, store.ErrDeposed)
@@ -114,7 +114,7 @@ func testDeposed(t *testing.T, open Open) {
 	}
 	forged := store.Lease{Epoch: b.Epoch, Holder: "a", Until: b.Until}
 	_, err := st.Apply(t.Context(), forged, 1, nil)
-	wantErr(t, "apply in another's epoch", err, store.ErrDeposed)
+	wantErr(t, "apply with another holder's epoch", err, store.ErrDeposed)
 	wantContent(t, st, 1, rec("k", "a", 1, `1`))
 	apply(t, st, b, 1, put("k", "a", `"b"`))
 }
@@ -127,7 +127,7 @@ func testNoLease(t *testing.T, open Open) {
 	}
 	wantContent(t, st, 0)
 	if _, err := st.Lead(t.Context(), "", start, ttl); err == nil {
-		t.Error("a holder without a name was accepted")
+		t.Error("an empty holder name was accepted")
 	}
 }
 
@@ -144,7 +144,7 @@ func testResign(t *testing.T, open Open) {
 	wantErr(t, "apply after resigning", err, store.ErrDeposed)
 	b := lead(t, st, "b", start.Add(1))
 	if b.Epoch <= a.Epoch {
-		t.Errorf("epoch went from %d to %d, want it to grow", a.Epoch, b.Epoch)
+		t.Errorf("epoch went from %d to %d, want an increase", a.Epoch, b.Epoch)
 	}
 	apply(t, st, b, 0)
 }
@@ -153,7 +153,7 @@ func testResignDeposed(t *testing.T, open Open) {
 	st, _ := open(t)
 	a := lead(t, st, "a", start)
 	b := lead(t, st, "b", start.Add(ttl))
-	wantErr(t, "resign of a lost lease", st.Resign(t.Context(), a), store.ErrDeposed)
+	wantErr(t, "resign a lost lease", st.Resign(t.Context(), a), store.ErrDeposed)
 	apply(t, st, b, 0)
 }
 
@@ -162,11 +162,11 @@ func testLeaseReopen(t *testing.T, open Open) {
 	a := lead(t, st, "a", start)
 	st = reopen()
 	_, err := st.Lead(t.Context(), "b", start.Add(ttl-1), ttl)
-	wantErr(t, "lead after reopening while another is alive", err, store.ErrHeld)
+	wantErr(t, "lead after reopening while another lease is valid", err, store.ErrHeld)
 	apply(t, st, a, 0)
 	b := lead(t, st, "b", start.Add(ttl))
 	if b.Epoch <= a.Epoch {
-		t.Errorf("epoch went from %d to %d, want it to grow", a.Epoch, b.Epoch)
+		t.Errorf("epoch went from %d to %d, want an increase", a.Epoch, b.Epoch)
 	}
 	st = reopen()
 	_, err = st.Apply(t.Context(), a, 1, nil)
@@ -188,7 +188,7 @@ func testConcurrentLead(t *testing.T, open Open) {
 	for c, err := range errs {
 		switch {
 		case err == nil && leader >= 0:
-			t.Fatalf("candidates %d and %d both lead", leader, c)
+			t.Fatalf("candidates %d and %d both acquired the lease", leader, c)
 		case err == nil:
 			leader = c
 		default:
@@ -196,7 +196,7 @@ func testConcurrentLead(t *testing.T, open Open) {
 		}
 	}
 	if leader < 0 {
-		t.Fatalf("nobody leads: %v", errs)
+		t.Fatalf("no candidate acquired the lease: %v", errs)
 	}
 	apply(t, st, leases[leader], 0)
 }

@@ -1,8 +1,7 @@
-// Package storetest is the definition of a correct store.Store: every back end
-// runs this one suite.
+// Package storetest is the conformance test suite for store.Store. Every backend runs it.
 //
-// Invariant: a back end that passes can be put under the controller without the
-// controller knowing which one it is. The suite must not know any back end.
+// Invariant: the controller works with any backend that passes, without knowing which backend it is. The
+// suite must not depend on any backend.
 package storetest
 
 import (
@@ -16,9 +15,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// Open makes a new empty store for one test. Reopen closes the store that is
-// open and opens the same data again, as a restart does. The back end closes
-// what is open when the test ends.
+// Open creates an empty store for one test. The returned reopen function closes the current store and opens
+// the same data again, as a restart does. The backend must close the open store when the test ends.
 type Open func(t *testing.T) (st store.Store, reopen func() store.Store)
 
 // Run runs the suite.
@@ -30,36 +28,36 @@ func Run(t *testing.T, open Open) {
 		{"new store is empty", testEmpty},
 		{"a batch is written as one revision", testBatch},
 		{"changes of a batch apply in order", testBatchOrder},
-		{"an empty batch is a revision", testEmptyBatch},
-		{"records come sorted", testSorted},
-		{"deleting what is not there succeeds", testDeleteMissing},
+		{"an empty batch creates a revision", testEmptyBatch},
+		{"records are sorted", testSorted},
+		{"deleting a missing record succeeds", testDeleteMissing},
 		{"written data survives reopening", testReopen},
-		{"keys may hold any text", testUnicode},
-		{"data is given back byte for byte", testBytes},
+		{"keys may contain any text", testUnicode},
+		{"data is returned byte for byte", testBytes},
 		{"large batches", testLargeBatch},
-		{"callers keep their memory", testOwnership},
-		{"a bad change leaves no trace", testBadChange},
-		{"a cancelled batch leaves no trace", testCancelled},
-		{"stale base is refused", testStale},
-		{"one of many writers wins", testConcurrent},
-		{"a living lease is respected", testLeaseHeld},
+		{"caller buffers are not aliased", testOwnership},
+		{"an invalid change leaves no trace", testBadChange},
+		{"a canceled batch leaves no trace", testCanceled},
+		{"a stale base is rejected", testStale},
+		{"exactly one concurrent writer wins", testConcurrent},
+		{"a valid lease cannot be taken over", testLeaseHeld},
 		{"a lease is renewed within its epoch", testLeaseRenewed},
-		{"an expired lease passes on", testLeaseExpires},
-		{"the same name after expiry is a new epoch", testLeaseSameName},
+		{"an expired lease can be taken over", testLeaseExpires},
+		{"the same holder gets a new epoch after expiry", testLeaseSameName},
 		{"a deposed controller cannot write", testDeposed},
-		{"no lease, no writing", testNoLease},
-		{"resigning frees the lease at once", testResign},
-		{"a deposed controller cannot resign another's lease", testResignDeposed},
+		{"writing requires a lease", testNoLease},
+		{"resigning frees the lease immediately", testResign},
+		{"a deposed controller cannot release the new lease", testResignDeposed},
 		{"the lease survives reopening", testLeaseReopen},
-		{"one of many candidates leads", testConcurrentLead},
-		{"other controllers hear of the leader", testAnnounce},
-		{"revision and epoch go beyond another database's", testAdvance},
+		{"exactly one concurrent candidate leads", testConcurrentLead},
+		{"announcements reach other controllers", testAnnounce},
+		{"revision and epoch advance past another database", testAdvance},
 	} {
 		t.Run(tc.name, func(t *testing.T) { tc.test(t, open) })
 	}
 }
 
-// start is when the clocks of the suite begin.
+// start is the initial time of the suite's clock.
 var start = time.Date(2030, 1, 2, 3, 4, 5, 678_000_000, time.UTC)
 
 const ttl = 10 * time.Second
@@ -80,7 +78,7 @@ func apply(t *testing.T, st store.Store, l store.Lease, base uint64, cs ...store
 		t.Fatalf("apply on revision %d: %v", base, err)
 	}
 	if rev != base+1 {
-		t.Fatalf("apply on revision %d answered revision %d, want %d", base, rev, base+1)
+		t.Fatalf("apply on revision %d returned revision %d, want %d", base, rev, base+1)
 	}
 	return rev
 }
@@ -95,7 +93,7 @@ func rec(kind, key string, rev uint64, data string) store.Record {
 	return store.Record{Kind: kind, Key: key, Rev: rev, Data: []byte(data)}
 }
 
-// wantContent compares the whole content with what is wanted.
+// wantContent checks the entire content of the store.
 func wantContent(t *testing.T, st store.Store, rev uint64, want ...store.Record) {
 	t.Helper()
 	got, err := st.Load(context.WithoutCancel(t.Context()))

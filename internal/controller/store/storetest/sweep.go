@@ -11,18 +11,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store"
 )
 
-// Sweep runs a workload once for every request of a store and every kind of fault, and compares the
-// content with a model: a confirmed write is stored, a refused write never is, and a write with an
-// unknown outcome is stored completely or not at all.
+// Sweep runs a workload once for every combination of store request and fault mode, and compares the
+// resulting content with a model: a confirmed write is stored, a rejected write is never stored, and a write
+// with an unknown outcome is stored either completely or not at all.
 type Sweep struct {
 	// Open returns a store whose requests go through f, and a direct connection to the same database.
 	// The database may have content, but its lease must be free.
 	Open func(t *testing.T, f *Faults) (faulty, direct store.Shared)
-	// Batches are written in order. They should reach all write paths of the back end.
+	// Batches are written in order. They should exercise all write paths of the backend.
 	Batches [][]store.Change
-	// Background runs the background work of the store to its end; it may be nil.
+	// Background runs the store's background work to completion. It may be nil.
 	Background func(st store.Shared)
-	// Wrap runs one workload, for example in simulated time; it may be nil.
+	// Wrap runs one workload, for example in simulated time. It may be nil.
 	Wrap func(*testing.T, func(*testing.T))
 	// Locks is set if a held request blocks its own retry, as in an SQL transaction.
 	Locks bool
@@ -33,17 +33,18 @@ func (s Sweep) Run(t *testing.T) {
 	if s.Wrap == nil {
 		s.Wrap = func(t *testing.T, run func(*testing.T)) { run(t) }
 	}
-	for _, mode := range []Mode{NotApplied, Unanswered, BeforeRetry, Late} {
+	for _, mode := range []Mode{NotApplied, ResponseLost, BeforeRetry, Late} {
 		for _, stall := range []bool{false, true} {
-			if mode == Late && !stall && s.Locks || mode == BeforeRetry && stall {
+			blocksRetry := mode == Late && !stall && s.Locks
+			if blocksRetry || (mode == BeforeRetry && stall) {
 				continue
 			}
-			t.Run(fmt.Sprintf("%s, stall %v", mode, stall), func(t *testing.T) { s.everyRequest(t, mode, stall) })
+			t.Run(fmt.Sprintf("%s, stall %v", mode, stall), func(t *testing.T) { s.failEachRequest(t, mode, stall) })
 		}
 	}
 }
 
-func (s Sweep) everyRequest(t *testing.T, mode Mode, stall bool) {
+func (s Sweep) failEachRequest(t *testing.T, mode Mode, stall bool) {
 	for n, hit := 1, true; hit && !t.Failed(); n++ {
 		f := &Faults{mode: mode, stall: stall, abort: func() {}}
 		t.Run(fmt.Sprint(n), func(t *testing.T) { s.Wrap(t, func(t *testing.T) { s.workload(t, f, n) }) })
@@ -91,12 +92,12 @@ func (r *sweepRun) step(name string, op func(context.Context) error) error {
 	r.faults.locked(func() {
 		r.faults.abort = cancel
 		if r.faults.stalled {
-			cancel() // the fault has hit a request that a driver sent between two operations
+			cancel() // the fault hit a request that the driver sent between two operations
 		}
 	})
 	err := op(ctx)
 	if err != nil && ctx.Err() == nil {
-		r.t.Fatalf("%s failed although the server responds: %v", name, err)
+		r.t.Fatalf("%s failed although the server is responsive: %v", name, err)
 	}
 	if r.Background != nil {
 		r.Background(r.st)

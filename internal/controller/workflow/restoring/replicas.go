@@ -236,7 +236,7 @@ func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNo
 	case replica.IsNodeVacating(w, n.Node):
 		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted", "Choose another node, or return this node to service with 'node restore'.")
 	case !w.Online(n.Node):
-		return reject(v1.FailNotConnected, "the node is offline: "+describe.OfflineReason(w, n.Node), "Bring its satellite back online, or choose another node.")
+		return reject(v1.FailNotConnected, "the node is not online: "+describe.OfflineReason(w, n.Node), "Bring its satellite back online, or choose another node.")
 	}
 	return nil
 }

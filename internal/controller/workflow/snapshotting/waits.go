@@ -15,7 +15,7 @@ func WaitReason(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNod
 		return "", ""
 	}
 	if !w.Online(n.Node) {
-		return "node '" + n.Node + "' is offline: " + describe.OfflineReason(w, n.Node),
+		return "node '" + n.Node + "' is not online: " + describe.OfflineReason(w, n.Node),
 			"Start the satellite, or use 'node lost " + n.Node + "' if the host is permanently lost."
 	}
 	st, known := w.SnapshotStatus.Get(s.Definition, n.Node)

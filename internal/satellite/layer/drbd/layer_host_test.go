@@ -42,10 +42,10 @@ func TestSupport(t *testing.T) {
 		warning string
 	}{
 		"supported":            {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("9.2.19")) }},
-		"default installation": {prepare: func(*simhost.Machine) {}, warning: "silently come to differ"},
+		"default installation": {prepare: func(*simhost.Machine) {}, warning: "silently diverge"},
 		"no tools":             {prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") }, reason: "drbdmeta is not installed (package drbd-utils)"},
 		"no drbdadm":           {prepare: func(m *simhost.Machine) { m.Uninstall("drbdadm") }, reason: "drbdadm is not installed"},
-		"old module":           {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("8.4.11")) }, reason: "the module of the plain kernel is DRBD 8"},
+		"old module":           {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("8.4.11")) }, reason: "the in-tree module is DRBD 8"},
 		"no module": {prepare: func(m *simhost.Machine) {
 			fakeVersions(m, "9.22.0", always(""))
 			m.Register("modprobe", func(*simhost.Machine, hostio.Cmd) hostio.Result {

@@ -272,7 +272,7 @@ var rejectedPlans = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		*o = emptyDisk()
 		w.Meta[0] = drbdlayer.MetaWanted{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{BitmapBlockKiB: 64}}
 	},
-	"peer slots are wanted": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+	"peer slots were requested": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		*o = emptyDisk()
 		w.Meta[0] = drbdlayer.MetaWanted{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{Peers: 99}}
 	},

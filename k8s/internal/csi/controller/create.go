@@ -2,13 +2,14 @@ package controller
 
 import (
 	"context"
+	"maps"
 	"strings"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/class"
 	"github.com/holdfast-storage/holdfast/k8s/internal/csi/handle"
@@ -151,7 +152,7 @@ func (s *Server) checkExisting(ctx context.Context, spec volumeSpec, rd v1.Resou
 		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with %d KiB, but %d KiB were requested", spec.id, vd.SizeKiB, spec.sizeKiB)
 	case vd.Props[propFS] != spec.fs && vd.Props[propFS] != "":
 		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with the file system %q, but %q was requested", spec.id, vd.Props[propFS], spec.fs)
-	case rd.ResourceGroupName != spec.class.Group && !(isGenerated(rd.ResourceGroupName) && isGenerated(spec.class.Group)):
+	case rd.ResourceGroupName != spec.class.Group && (!isGenerated(rd.ResourceGroupName) || !isGenerated(spec.class.Group)):
 		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists in the resource group %s, but %s was requested", spec.id, rd.ResourceGroupName, spec.class.Group)
 	}
 	return vd.SizeKiB, nil
@@ -163,9 +164,7 @@ func (s *Server) markComplete(ctx context.Context, spec volumeSpec) error {
 	if spec.class.ClaimName != "" {
 		props[propClaim], props[propClaimNamespace] = spec.class.ClaimName, spec.class.ClaimNamespace
 	}
-	for k, v := range spec.class.Limits {
-		props[k] = v
-	}
+	maps.Copy(props, spec.class.Limits)
 	_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: props})
 	if err != nil {
 		return rpcError(err, "cannot complete volume %s", spec.id)

@@ -5,7 +5,6 @@ package csitest
 import (
 	"cmp"
 	"context"
-	"io"
 	"log/slog"
 	"net/http/httptest"
 	"os"
@@ -59,7 +58,7 @@ func startDriver(t *testing.T, c *client.Client, kube ...*kubeapi.Client) string
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := slog.New(slog.NewTextHandler(io.Discard, nil))
+	log := slog.New(slog.DiscardHandler)
 	if testing.Verbose() {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}

@@ -193,7 +193,7 @@ func TestRejectedByController(t *testing.T) {
 		want        codes.Code
 		wantMessage string
 	}{
-		{"fsOpts", "-d /etc", codes.InvalidArgument, "may not be given here"},
+		{"fsOpts", "-d /etc", codes.InvalidArgument, "is not allowed"},
 		{"resourceGroup", "../nodes", codes.InvalidArgument, "not a valid resource group name"},
 		{"storagePool", "missing", codes.ResourceExhausted, "Cause: the pool is not in the list"},
 	} {

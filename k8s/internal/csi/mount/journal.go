@@ -3,6 +3,7 @@ package mount
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -38,6 +39,6 @@ func xfsLogDirty(ctx context.Context, device string) (bool, error) {
 			return !strings.Contains(state, "<CLEAN>"), nil
 		}
 	}
-	waitErr := c.Wait()
-	return false, fmt.Errorf("xfs_logprint shows no XFS log on %s (%v): %s", device, waitErr, strings.TrimSpace(stderr.String()))
+	err = errors.Join(c.Wait(), errors.New(strings.TrimSpace(stderr.String())))
+	return false, fmt.Errorf("xfs_logprint shows no XFS log on %s: %w", device, err)
 }

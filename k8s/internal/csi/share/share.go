@@ -33,9 +33,10 @@ const (
 	// Port is the port on which every server listens in its pod. It is not the standard NFS port, because any
 	// tenant can make a node mount from that port with a pod volume of type nfs.
 	Port = 12049
-	// Data is the directory for user data. State is the directory for the client recovery state, which a
-	// server needs when it starts on another node.
-	Data, State = "data", "state"
+	// Data is the directory for user data.
+	Data = "data"
+	// State is the directory for the client recovery state, which a server needs when it starts on another node.
+	State = "state"
 )
 
 const serverSuffix = "/nfs"

@@ -152,7 +152,7 @@ func (s *Server) clusterState(ctx context.Context, pod *corev1.Pod) *scheduler.C
 func (s *Server) podResources(ctx context.Context, pod *corev1.Pod) ([]string, error) {
 	var out []string
 	for _, v := range pod.Spec.Volumes {
-		name := ""
+		var name string
 		switch {
 		case v.PersistentVolumeClaim != nil:
 			name = v.PersistentVolumeClaim.ClaimName

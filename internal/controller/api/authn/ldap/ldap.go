@@ -1,5 +1,5 @@
-// Package ldap signs users in at a directory: with a bind under their own name, and where
-// a filter is set, only those whom it finds.
+// Package ldap authenticates users against an LDAP directory by binding as the user. If a search filter is
+// configured, only users that match it are accepted.
 package ldap
 
 import (
@@ -18,92 +18,92 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/authn"
 )
 
-// patience bounds each exchange with the directory.
-const patience = 10 * time.Second
+// timeout limits each request to the directory.
+const timeout = 10 * time.Second
 
-// Config says where the directory is and whom it may let in. {user} stands for the
-// user's name.
+// Config specifies the directory server and the users that may log in. The placeholder {user} is replaced by
+// the user name.
 type Config struct {
 	URI string
-	// DN is the name that a user binds with.
+	// DN is the distinguished name that a user binds with.
 	DN string
-	// SearchFilter, if not empty, must find something below SearchBase.
+	// SearchFilter, if not empty, must match an entry below SearchBase.
 	SearchBase, SearchFilter string
 }
 
-// placeholder stands for the user's name in the settings.
+// placeholder is replaced by the user name in the configuration.
 const placeholder = "{user}"
 
-// naming finds the attributes that the settings compare the user's name with.
-var naming = regexp.MustCompile(`([\w-]+)=\{user\}`)
+// nameAttrPattern matches the attributes that the configuration compares with the user name.
+var nameAttrPattern = regexp.MustCompile(`([\w-]+)=\{user\}`)
 
-// Directory is a directory of users.
+// Directory is an LDAP user directory.
 type Directory struct {
 	cfg Config
-	// named are the attributes that have the user's name.
-	named []string
+	// nameAttrs are the attributes that contain the user name.
+	nameAttrs []string
 }
 
-// New makes a directory; it is not asked before somebody signs in.
+// New returns a Directory. It does not connect until a user logs in.
 func New(cfg Config) *Directory {
 	d := &Directory{cfg: cfg}
-	for _, m := range naming.FindAllStringSubmatch(cfg.DN+" "+cfg.SearchFilter, -1) {
-		d.named = append(d.named, m[1])
+	for _, m := range nameAttrPattern.FindAllStringSubmatch(cfg.DN+" "+cfg.SearchFilter, -1) {
+		d.nameAttrs = append(d.nameAttrs, m[1])
 	}
 	return d
 }
 
-// SignIn implements door.Directory. The groups are those of the user's memberOf.
-func (d *Directory) SignIn(ctx context.Context, user, password string) ([]string, error) {
+// Authenticate implements authn.Directory. The groups are taken from the user's memberOf attribute.
+func (d *Directory) Authenticate(ctx context.Context, user, password string) ([]string, error) {
 	if password == "" {
-		// A bind without a password succeeds, and proves nothing.
-		return nil, authn.ErrRefused
+		// A bind without a password succeeds without authenticating the user.
+		return nil, authn.ErrInvalidCredentials
 	}
-	dialer := &net.Dialer{Timeout: patience}
+	dialer := &net.Dialer{Timeout: timeout}
 	conn, err := ldap.DialURL(d.cfg.URI, ldap.DialWithDialer(dialer))
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", d.cfg.URI, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	conn.SetTimeout(patience)
+	conn.SetTimeout(timeout)
 	dn := strings.ReplaceAll(d.cfg.DN, placeholder, ldap.EscapeDN(user))
 	err = conn.Bind(dn, password)
 	if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInvalidDNSyntax) {
-		return nil, errors.Join(authn.ErrRefused, err)
+		return nil, errors.Join(authn.ErrInvalidCredentials, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("sign in at %s: %w", d.cfg.URI, err)
+		return nil, fmt.Errorf("bind to %s: %w", d.cfg.URI, err)
 	}
-	if err := d.admit(conn, user); err != nil {
+	if err := d.checkFilter(conn, user); err != nil {
 		return nil, err
 	}
 	e, err := d.entry(conn, dn, user)
 	if err != nil {
 		return nil, err
 	}
-	if !d.spelled(e, user) {
-		return nil, authn.ErrRefused
+	if !d.isCanonicalName(e, user) {
+		return nil, authn.ErrInvalidCredentials
 	}
 	return groups(e), nil
 }
 
-// admit asks whether the filter finds the user.
-func (d *Directory) admit(conn *ldap.Conn, user string) error {
+// checkFilter returns authn.ErrInvalidCredentials if the search filter does not match the user.
+func (d *Directory) checkFilter(conn *ldap.Conn, user string) error {
 	if d.cfg.SearchFilter == "" {
 		return nil
 	}
 	found, err := d.search(conn, user, []string{"1.1"})
 	if err == nil && len(found.Entries) == 0 {
-		return authn.ErrRefused
+		return authn.ErrInvalidCredentials
 	}
 	return err
 }
 
-func (d *Directory) search(conn *ldap.Conn, user string, want []string) (*ldap.SearchResult, error) {
+func (d *Directory) search(conn *ldap.Conn, user string, attrs []string) (*ldap.SearchResult, error) {
 	filter := strings.ReplaceAll(d.cfg.SearchFilter, placeholder, ldap.EscapeFilter(user))
 	found, err := conn.Search(ldap.NewSearchRequest(d.cfg.SearchBase, ldap.ScopeWholeSubtree, ldap.NeverDerefAliases,
-		0, int(patience.Seconds()), false, filter, want, nil))
+		0, int(timeout.Seconds()), false, filter, attrs, nil))
 	if ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject) {
 		return &ldap.SearchResult{}, nil
 	}
@@ -113,12 +113,12 @@ func (d *Directory) search(conn *ldap.Conn, user string, want []string) (*ldap.S
 	return found, nil
 }
 
-// entry is what the directory tells about a user: by the name of the bind or, as with Active
-// Directory, by the filter alone. It is nil where the directory tells nothing.
+// entry looks up the user's entry by the bind DN or, as Active Directory requires, by the search filter. It
+// returns nil if the directory returns no entry.
 func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error) {
-	want := append([]string{"memberOf"}, d.named...)
+	attrs := append([]string{"memberOf"}, d.nameAttrs...)
 	found, err := conn.Search(ldap.NewSearchRequest(dn, ldap.ScopeBaseObject, ldap.NeverDerefAliases,
-		1, int(patience.Seconds()), false, "(objectClass=*)", want, nil))
+		1, int(timeout.Seconds()), false, "(objectClass=*)", attrs, nil))
 	if err == nil && len(found.Entries) == 1 {
 		return found.Entries[0], nil
 	}
@@ -128,22 +128,22 @@ func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error)
 	if !strings.Contains(d.cfg.SearchFilter, placeholder) {
 		return nil, nil
 	}
-	found, err = d.search(conn, user, want)
+	found, err = d.search(conn, user, attrs)
 	if err != nil || len(found.Entries) != 1 {
 		return nil, err
 	}
 	return found.Entries[0], nil
 }
 
-// spelled tells whether a name is the one that the directory has, but for case. A directory
-// also takes others for it, such as with a space in front; whoever signed in so would not have
-// the role that was given to the name.
-func (d *Directory) spelled(e *ldap.Entry, user string) bool {
+// isCanonicalName reports whether user equals the name stored in the directory, ignoring case. A directory
+// also accepts other spellings, such as a leading space, but a user who logged in that way would not get the
+// role that was granted to the name.
+func (d *Directory) isCanonicalName(e *ldap.Entry, user string) bool {
 	if e == nil {
 		return strings.Join(strings.Fields(user), " ") == user && !strings.ContainsFunc(user, func(r rune) bool { return !unicode.IsPrint(r) })
 	}
 	var names []string
-	for _, a := range d.named {
+	for _, a := range d.nameAttrs {
 		names = append(names, e.GetEqualFoldAttributeValues(a)...)
 	}
 	if dn, err := ldap.ParseDN(e.DN); err == nil && len(names) == 0 && len(dn.RDNs) > 0 {
@@ -154,8 +154,7 @@ func (d *Directory) spelled(e *ldap.Entry, user string) bool {
 	return slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, user) })
 }
 
-// groups are those that a user is in: each with its whole name and with the first part of it
-// alone.
+// groups returns the user's groups, each both as a full DN and as the value of its first component.
 func groups(e *ldap.Entry) []string {
 	if e == nil {
 		return nil

@@ -1,4 +1,5 @@
-// Package all lists the API objects. A new object is one folder and one line here.
+// Package all lists the routes of all API objects. To add an object, create a subpackage of routes and add it
+// here.
 package all
 
 import (
@@ -23,7 +24,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/view"
 )
 
-// Routes is every call that is a pure function on the state.
+// Routes returns every endpoint that is a pure function of the state.
 func Routes() []routes.Route {
 	return slices.Concat(
 		node.Routes(),

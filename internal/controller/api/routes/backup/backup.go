@@ -1,10 +1,9 @@
-// Package backup is the API of backups at remotes, and what follows from how far nodes are with
-// them. A backup is a snapshot that was shipped; restoring makes a snapshot again, and
-// replicas of it.
+// Package backup implements the backup endpoints and the state transitions of backup transfers. A backup is a
+// snapshot that was shipped to a remote; a restore downloads it as a snapshot and creates replicas from that.
 //
-// Invariant: a transfer is stored before anything is done for it, and ends as a success or
-// with a reason; what it has left by then is removed. Nothing that another backup rests on is
-// deleted without it.
+// Invariants: a transfer is committed before any work for it starts, and it ends either successfully or with
+// a reason, after its leftovers have been removed. A backup is never deleted while an incremental backup that
+// depends on it remains.
 package backup
 
 import (
@@ -22,26 +21,26 @@ const (
 	mask = v1.MaskBackup
 )
 
-// Routes lists the calls of the object.
+// Routes returns the backup endpoints.
 func Routes() []routes.Route {
 	return append(linstorRoutes(), []routes.Route{
-		{Method: "GET", Path: path, Catalogue: true, Read: list},
+		{Method: "GET", Path: path, NeedsCatalog: true, Read: list},
 		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupCreate], Write: create, NoWait: true},
-		{Method: "POST", Path: path + "/restore", Success: 201, Catalogue: true, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupRestore], Write: restore, NoWait: true},
-		{Method: "POST", Path: path + "/verify", Success: 201, Catalogue: true, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupVerify], Write: verify, NoWait: true},
+		{Method: "POST", Path: path + "/restore", Success: 201, NeedsCatalog: true, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupRestore], Write: restore, NoWait: true},
+		{Method: "POST", Path: path + "/verify", Success: 201, NeedsCatalog: true, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupVerify], Write: verify, NoWait: true},
 		{Method: "POST", Path: path + "/ship", Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupShip], Write: send, NoWait: true},
 		{Method: "POST", Path: receivePath, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupReceive], Write: receive, NoWait: true},
-		{Method: "GET", Path: receivePath + "/{id}", Read: received},
-		{Method: "DELETE", Path: receivePath + "/{id}", Mask: mask | v1.MaskDelete, Write: endReceive, NoWait: true},
+		{Method: "GET", Path: receivePath + "/{id}", Read: receiveStatus},
+		{Method: "DELETE", Path: receivePath + "/{id}", Mask: mask | v1.MaskDelete, Write: abortReceive, NoWait: true},
 		{Method: "POST", Path: path + "/abort", Mask: mask | v1.MaskModify, Body: routes.New[v1.BackupAbort], Write: abort, NoWait: true},
-		{Method: "POST", Path: path + "/info", Catalogue: true, Body: routes.New[v1.BackupInfoRequest], Read: info},
-		{Method: "DELETE", Path: path, Catalogue: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
+		{Method: "POST", Path: path + "/info", NeedsCatalog: true, Body: routes.New[v1.BackupInfoRequest], Read: info},
+		{Method: "DELETE", Path: path, NeedsCatalog: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
 		{Method: "GET", Path: "/view/backup/queue", Read: queue},
 	}...)
 }
 
-// bucket finds the remote of a call, and makes sure that its keys can be used.
-func bucket(w *model.World, r *routes.Request) (*model.Remote, error) {
+// findS3Remote returns the S3 remote named in a request and checks that its credentials can be used.
+func findS3Remote(w *model.World, r *routes.Request) (*model.Remote, error) {
 	rem, err := remote.Find(w, r.Param("remote"), model.RemoteS3)
 	if err != nil {
 		return nil, err
@@ -50,11 +49,11 @@ func bucket(w *model.World, r *routes.Request) (*model.Remote, error) {
 	return rem, err
 }
 
-// all lists the transfers; the tx may change while the caller walks over the list.
-func all(w *model.World) []*model.Transfer { return slices.Collect(w.Transfers.All) }
+// allTransfers returns all transfers as a slice, so that the caller may modify the Tx while iterating.
+func allTransfers(w *model.World) []*model.Transfer { return slices.Collect(w.Transfers.All) }
 
-// of lists the transfers of a kind that a remote has of a definition.
-func of(w *model.World, definition, rem string, kind model.TransferKind) []*model.Transfer {
+// transfersOf returns the transfers of one kind for a resource definition and a remote.
+func transfersOf(w *model.World, definition, rem string, kind model.TransferKind) []*model.Transfer {
 	var out []*model.Transfer
 	for t := range w.Transfers.Under(definition) {
 		if t.Kind == kind && model.Key(t.Remote) == model.Key(rem) {
@@ -64,7 +63,7 @@ func of(w *model.World, definition, rem string, kind model.TransferKind) []*mode
 	return out
 }
 
-// abort ends the backups and restores of a resource that are under way.
+// abort cancels the running backups and restores of a resource.
 func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.BackupAbort)
 	rem, err := remote.Find(tx.World, r.Param("remote"), "")
@@ -72,24 +71,41 @@ func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if in.RscName == "" {
-		return nil, apierror.New(v1.FailInvalidRequest, "The request does not say which backup is to be ended.").
-			Because("field 'rsc_name' is missing").Fix("Name the resource.")
+		return nil, apierror.New(v1.FailInvalidRequest, "The request does not specify which backup to abort.").
+			Because("field 'rsc_name' is missing").Fix("Specify the resource.")
 	}
 	var out []v1.ApiCallRc
 	for _, t := range slices.Collect(tx.Transfers.Under(in.RscName)) {
-		both := in.Create == in.Restore
-		wanted := t.Kind == model.TransferBackup && (both || in.Create) || t.Kind == model.TransferRestore && (both || in.Restore) ||
-			both && (t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest)
-		if !t.Active() || t.Phase == model.TransferCleaning || irrevocable(t) || !wanted || model.Key(t.Remote) != model.Key(rem.Name) ||
-			in.Snapshot != "" && model.Key(t.Snapshot) != model.Key(in.Snapshot) {
+		abortable := t.Active() && t.Phase != model.TransferCleaning && !isIrrevocable(t)
+		if !abortable || !matchesAbort(t, in) || model.Key(t.Remote) != model.Key(rem.Name) {
 			continue
 		}
 		Fail(tx, t, "it was aborted", true)
-		out = append(out, v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + string(t.Kind) + " of resource '" + t.Definition + "' was aborted.",
-			Details: "What is left of it is being removed.", ObjRefs: map[string]string{"RscDfn": t.Definition, "Snapshot": t.Snapshot, "Remote": rem.Name}})
+		out = append(out, v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + routes.TransferKindName(t.Kind) + " of resource '" + t.Definition + "' was aborted.",
+			Details: "Its leftovers are being removed.", ObjRefs: map[string]string{"RscDfn": t.Definition, "Snapshot": t.Snapshot, "Remote": rem.Name}})
 	}
 	if len(out) == 0 {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No backup or restore of resource '" + in.RscName + "' is under way at remote '" + rem.Name + "'."}}, nil
+		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No backup or restore of resource '" + in.RscName + "' is in progress on remote '" + rem.Name + "'."}}, nil
 	}
 	return out, nil
+}
+
+// matchesAbort reports whether an abort request selects a transfer by its snapshot and its kind.
+func matchesAbort(t *model.Transfer, in *v1.BackupAbort) bool {
+	if in.Snapshot != "" && model.Key(t.Snapshot) != model.Key(in.Snapshot) {
+		return false
+	}
+	allKinds := in.Create == in.Restore
+	if t.Kind == model.TransferBackup {
+		return allKinds || in.Create
+	}
+	if t.Kind == model.TransferRestore {
+		return allKinds || in.Restore
+	}
+	return allKinds && isVerification(t)
+}
+
+// isVerification reports whether a transfer is a verification or a restore test.
+func isVerification(t *model.Transfer) bool {
+	return t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest
 }

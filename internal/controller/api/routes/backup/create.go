@@ -20,40 +20,40 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// keySuffix is the property with the text after the names of backups.
+// keySuffix is the property that contains the suffix of backup names.
 const keySuffix = "BackupShipping/S3KeySuffix"
 
-// create takes a snapshot, or uses one that there is, and queues it for a remote.
+// create takes a snapshot, or uses an existing snapshot, and queues it for upload to a remote.
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	rem, err := bucket(tx.World, r)
+	rem, err := findS3Remote(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
-	return order(tx, r, rem, r.Body.(*v1.BackupCreate), &model.Transfer{})
+	return enqueue(tx, r, rem, r.Body.(*v1.BackupCreate), &model.Transfer{})
 }
 
-// order stores a backup that is to be made. like has what is known of it already: the run of a
-// schedule, or what another cluster makes of it.
-func order(tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCreate, like *model.Transfer) ([]v1.ApiCallRc, error) {
+// enqueue adds a transfer for a new backup. The template provides the fields that are already known: the
+// schedule run, or the destination in another cluster.
+func enqueue(tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCreate, template *model.Transfer) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, in.RscName)
 	if err != nil {
 		return nil, err
 	}
 	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: rem.Name, Definition: d.Name, Snapshot: in.SnapName,
-		PreferredNode: in.NodeName, Incremental: in.Incremental == nil || *in.Incremental, Phase: model.TransferQueued, Requested: tx.Now, Schedule: like.Schedule, Retries: like.Retries, To: like.To}
-	if err := nodeAble(tx.World, d, in.NodeName); err != nil {
+		PreferredNode: in.NodeName, Incremental: in.Incremental == nil || *in.Incremental, Phase: model.TransferQueued, Requested: tx.Now, Schedule: template.Schedule, Retries: template.Retries, To: template.To}
+	if err := checkShippable(tx.World, d, in.NodeName); err != nil {
 		return nil, err
 	}
 	var out []v1.ApiCallRc
-	s, there := tx.Snapshots.Get(d.Name, in.SnapName)
+	s, exists := tx.Snapshots.Get(d.Name, in.SnapName)
 	if err := checkSource(tx.World, t, s); err != nil {
 		return nil, err
 	}
-	if in.SnapName == "" || !there {
-		if s, out, err = taken(tx, r, t); err != nil {
+	if in.SnapName == "" || !exists {
+		if s, out, err = requestSnapshot(tx, r, t); err != nil {
 			return nil, err
 		}
-	} else if f := whole(s); f != nil {
+	} else if f := checkAvailable(s); f != nil {
 		return nil, f
 	} else {
 		t.Taken = s.DataTime()
@@ -68,17 +68,17 @@ func order(tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCrea
 	n := backupName(tx, t)
 	t.Backup = n.ID()
 	if t.To == nil {
-		t.Objects = []string{Claim(t)}
+		t.Objects = []string{ClaimKey(t)}
 	}
 	tx.PutTransfer(t)
-	began := v1.ApiCallRc{RetCode: v1.Created, Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' began.", d.Name, rem.Name),
-		Details: "Its snapshot is '" + s.Name + "', its id '" + t.Backup + "'. See 'backup list " + rem.Name + "'.",
+	started := v1.ApiCallRc{RetCode: v1.Created, Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' started.", d.Name, rem.Name),
+		Details: "The snapshot is '" + s.Name + "' and the backup ID is '" + t.Backup + "'. See 'backup list " + rem.Name + "'.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": rem.Name, "UUID": s.UUID}}
-	return append([]v1.ApiCallRc{began}, out...), nil
+	return append([]v1.ApiCallRc{started}, out...), nil
 }
 
-// checkSource refuses a backup of unreplicated disks that does not say which disk is meant, or whose
-// snapshot is not of that disk. s is nil if the snapshot is yet to be taken.
+// checkSource rejects a backup of an unreplicated resource if the request does not specify a node, or if the
+// snapshot is not on that node. s is nil if the snapshot has not been taken yet.
 func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition) error {
 	nodes := replica.Unreplicated(w, t.Definition)
 	if s != nil {
@@ -91,7 +91,7 @@ func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition)
 		}
 		return replica.NodeRequired(t.Definition, nodes, option)
 	}
-	if s == nil || own(t, s) == "" {
+	if s == nil || requiredNode(t, s) == "" {
 		return nil
 	}
 	if n, ok := s.On(t.PreferredNode); ok && n.Deleting == nil {
@@ -100,14 +100,14 @@ func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition)
 	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name,
 		s.Definition, t.PreferredNode).
 		Because("the resource is not replicated, so the snapshot on another node has different data").
-		Fix("Name a node that 'snapshot list -r %s' shows for it.", s.Definition).Ref("RscDfn", s.Definition)
+		Fix("Specify a node that 'snapshot list -r %s' shows for it.", s.Definition).Ref("RscDfn", s.Definition)
 }
 
-// taken has a new snapshot taken for a backup.
-func taken(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
+// requestSnapshot requests a new snapshot for a backup.
+func requestSnapshot(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
 	n := t.Snapshot
 	for at := tx.Now; n == ""; at = at.Add(time.Second) {
-		// Names have whole seconds.
+		// Snapshot names have a resolution of one second.
 		if _, used := tx.Snapshots.Get(t.Definition, backupmanifest.SnapshotName(at)); !used {
 			n = backupmanifest.SnapshotName(at)
 		}
@@ -117,7 +117,7 @@ func taken(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotD
 	if t.Schedule == periodic || replica.Unreplicated(tx.World, t.Definition) != nil {
 		want.Nodes = []string{t.PreferredNode}
 	}
-	_, notes, err := snapshot.Order(tx, want, r.TakeSnapshots)
+	_, notes, err := snapshot.Request(tx, want, r.TakeSnapshots)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -146,7 +146,7 @@ func taken(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotD
 	return s, notes, nil
 }
 
-// backupName is a name that no other backup of the resource has.
+// backupName returns a name that is unique among the backups of the resource.
 func backupName(tx *model.Tx, t *model.Transfer) backupmanifest.Name {
 	n := backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot, Suffix: tx.Props()[keySuffix]}
 	if _, stamped := backupmanifest.ParseManifestKey(backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot}.ManifestKey()); !stamped || !t.OwnsSnapshot {
@@ -155,48 +155,49 @@ func backupName(tx *model.Tx, t *model.Transfer) backupmanifest.Name {
 	return n
 }
 
-// whole refuses a snapshot that is not there on any node.
-func whole(s *model.SnapshotDefinition) error {
+// checkAvailable rejects a snapshot that is not available on any node.
+func checkAvailable(s *model.SnapshotDefinition) error {
 	if s.Deleting == nil && s.Group == "" && slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool { return n.Created != nil && n.Deleting == nil }) {
 		return nil
 	}
 	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' cannot be backed up.", s.Name, s.Definition).
-		Because("it has not been taken, or is being deleted").Fix("See 'snapshot list'. Without a name a new one is taken.").Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+		Because("it has not been taken, or is being deleted").Fix("See 'snapshot list', or omit the snapshot name to take a new snapshot.").Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 }
 
-// nodeAble refuses resources of which no copy can be shipped, and a wanted node without one.
-func nodeAble(w *model.World, d *model.Definition, wanted string) error {
-	if wanted != "" {
-		r, ok := w.Resources.Get(d.Name, wanted)
+// checkShippable returns an error if no replica of a resource can be shipped or, if a node is requested, if
+// the replica on that node cannot.
+func checkShippable(w *model.World, d *model.Definition, node string) error {
+	if node != "" {
+		r, ok := w.Resources.Get(d.Name, node)
 		if !ok {
-			return apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, wanted), "RscDfn", d.Name, "Node", wanted)
+			return apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, node), "RscDfn", d.Name, "Node", node)
 		}
-		if why := cannotShip(w, r); why != "" {
-			return unable(d.Name, why).Ref("Node", r.Node)
+		if reason := unshippableReason(w, r); reason != "" {
+			return unshippableError(d.Name, reason).Ref("Node", r.Node)
 		}
 		return nil
 	}
-	first := "it has no replica with a disk"
+	lastReason := "it has no diskful replica"
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless != model.Diskful || r.Deleting != nil {
 			continue
 		}
-		why := cannotShip(w, r)
-		if why == "" {
+		reason := unshippableReason(w, r)
+		if reason == "" {
 			return nil
 		}
-		first = why
+		lastReason = reason
 	}
-	return unable(d.Name, first)
+	return unshippableError(d.Name, lastReason)
 }
 
-func unable(definition, why string) *apierror.Error {
-	return apierror.New(v1.FailSnapshotsNotSupported, "Resource '%s' cannot be backed up.", definition).Because("%s", why).
+func unshippableError(definition, reason string) *apierror.Error {
+	return apierror.New(v1.FailSnapshotsNotSupported, "Resource '%s' cannot be backed up.", definition).Because("%s", reason).
 		Fix("Use storage pools of kind %s.", capability.Names(capability.Shippable|capability.Thin)).Ref("RscDfn", definition)
 }
 
-// cannotShip says why the data of a replica cannot be shipped; empty where it can.
-func cannotShip(w *model.World, r *model.Resource) string {
+// unshippableReason returns why the data of a replica cannot be shipped, or "" if it can.
+func unshippableReason(w *model.World, r *model.Resource) string {
 	if r.Diskless != model.Diskful {
 		return "it has no disk on node '" + r.Node + "'"
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Evidence of damage is stored with the remote, because it must outlive transfers and resource definitions.
-// It is removed when the backup is deleted, or when the check that found it passes.
+// Damage records are stored with the remote because they must outlive transfers and resource definitions. A
+// record is removed when the backup is deleted or when the check that found the damage passes.
 
-// damageOf returns the evidence against a backup or one of its bases; nil for none.
+// damageOf returns a damage record of a backup or of one of its bases, or nil.
 func damageOf(w *model.World, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) *model.Damage {
 	r, ok := w.Remotes.Get(remote)
 	if !ok || len(r.Damage) == 0 {
@@ -30,22 +30,23 @@ func damageOf(w *model.World, remote string, c *backupmanifest.Catalog, b *backu
 	return found
 }
 
-// Sound reports whether nothing speaks against a backup, so that it may be the base of an incremental or
-// count as a backup that a schedule keeps.
-func Sound(w *model.World, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) bool {
+// IsIntact reports whether a backup is restorable and has no known damage. Only such a backup may be the base
+// of an incremental or count toward the retention of a schedule.
+func IsIntact(w *model.World, remote string, c *backupmanifest.Catalog, b *backupmanifest.Backup) bool {
 	return c.RestoreProblem(b) == "" && damageOf(w, remote, c, b) == nil
 }
 
-// editDamage removes and adds evidence. A backup has at most one entry of each kind, the oldest.
-func editDamage(tx *model.Tx, remote string, refuted func(model.Damage) bool, found ...model.Damage) {
+// editDamage removes and adds damage records. A backup has at most one record of each kind; the oldest is
+// kept.
+func editDamage(tx *model.Tx, remote string, resolved func(model.Damage) bool, found ...model.Damage) {
 	r, ok := tx.Remotes.Get(remote)
 	if !ok {
 		return
 	}
 	next := *r
 	next.Damage = slices.Clone(r.Damage)
-	if refuted != nil {
-		next.Damage = slices.DeleteFunc(next.Damage, refuted)
+	if resolved != nil {
+		next.Damage = slices.DeleteFunc(next.Damage, resolved)
 	}
 	for _, d := range found {
 		known := func(o model.Damage) bool { return o.Backup == d.Backup && o.Kind == d.Kind }
@@ -58,9 +59,9 @@ func editDamage(tx *model.Tx, remote string, refuted func(model.Damage) bool, fo
 	}
 }
 
-// NoteListing records which of this cluster's backups are incomplete in a listing of the objects with a
-// prefix, and drops the evidence against backups that are gone or complete again.
-func NoteListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalog) {
+// RecordListing records which backups of this cluster are incomplete in a listing of the objects under a
+// prefix. It removes the damage records of backups that no longer exist or are complete again.
+func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalog) {
 	var found []model.Damage
 	for i := range c.Backups {
 		b := &c.Backups[i]
@@ -71,9 +72,9 @@ func NoteListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalog)
 		if !settled || !covered || b.Manifest.Cluster != tx.Props()["Cluster/LocalID"] {
 			continue
 		}
-		if why := c.Defect(b); why != "" {
+		if reason := c.Defect(b); reason != "" {
 			found = append(found, model.Damage{Backup: b.ID(), Resource: b.Resource, Kind: model.DamageIncomplete,
-				Reason: why, Since: tx.Now})
+				Reason: reason, Since: tx.Now})
 		}
 	}
 	editDamage(tx, remote, func(d model.Damage) bool {
@@ -85,8 +86,8 @@ func NoteListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalog)
 	}, found...)
 }
 
-// FailOnNode ends a transfer that has failed on its node, and records the damage that the node has found.
-func FailOnNode(tx *model.Tx, t *model.Transfer, why string, problem *v1.ApiCallRc) {
+// FailOnNode fails a transfer because of an error on its node, and records any damage that the node found.
+func FailOnNode(tx *model.Tx, t *model.Transfer, reason string, problem *v1.ApiCallRc) {
 	cause := strings.TrimSpace(problem.Message + " " + problem.Cause)
 	d := model.Damage{Kind: model.DamageData, Reason: cause, Since: tx.Now}
 	name, _, _, found := backupmanifest.ParseVolume(problem.ObjRefs[link.RefDamagedObject])
@@ -99,11 +100,11 @@ func FailOnNode(tx *model.Tx, t *model.Transfer, why string, problem *v1.ApiCall
 		d.Backup, d.Resource = name.ID(), name.Resource
 		editDamage(tx, t.Remote, nil, d)
 	}
-	Fail(tx, &next, why, false)
+	Fail(tx, &next, reason, false)
 }
 
-// NoteRead drops the evidence that a successful job has refuted by reading all of its objects.
-func NoteRead(tx *model.Tx, t *model.Transfer, job link.ShipJob) {
+// RecordRead removes the damage records that a successful job has disproved by reading all of its objects.
+func RecordRead(tx *model.Tx, t *model.Transfer, job link.ShipJob) {
 	read := map[string]bool{}
 	for _, key := range keysOf(job.Volumes) {
 		if name, _, _, ok := backupmanifest.ParseVolume(key); ok {

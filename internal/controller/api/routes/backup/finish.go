@@ -10,46 +10,49 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Fail ends a transfer that has not come to its end by itself. What is left of it is removed
-// before it counts as done.
-func Fail(tx *model.Tx, t *model.Transfer, why string, aborted bool) {
+// Fail marks a transfer as failed or aborted. Its leftovers are removed before it counts as done.
+func Fail(tx *model.Tx, t *model.Transfer, reason string, aborted bool) {
 	next := *t
-	next.Phase, next.Problem, next.Aborted = model.TransferCleaning, why, aborted
+	next.Phase, next.Problem, next.Aborted = model.TransferCleaning, reason, aborted
 	tx.PutTransfer(&next)
 	status := "Failed"
 	if aborted {
 		status = "Aborted"
 	}
-	mark(tx, &next, status)
+	setShippingStatus(tx, &next, status)
 }
 
-// Cleaned ends a transfer of which nothing is left at its node and its remote.
-func Cleaned(tx *model.Tx, t *model.Transfer) {
-	if s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot); ok && t.OwnsSnapshot && s.UUID == t.SnapshotUUID && s.Deleting == nil {
-		if _, copying := copied(tx.World, s); copying {
-			return // a replica is being made from it; the next look comes to it
+// FinishCleanup ends a transfer whose leftovers have been removed from its node and its remote.
+func FinishCleanup(tx *model.Tx, t *model.Transfer) {
+	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
+	ownsSnapshot := ok && t.OwnsSnapshot && s.UUID == t.SnapshotUUID
+	if ownsSnapshot && s.Deleting == nil {
+		if _, inUse := restoringReplica(tx.World, s); inUse {
+			return // a replica is being restored from it; retry on the next poll
 		}
 		snapshotting.Abort(tx, s)
 	}
 	if t.Kind == model.TransferRestore {
 		dropDefinition(tx, t)
 	}
-	end(tx, t)
+	markDone(tx, t)
 }
 
-func copied(w *model.World, s *model.SnapshotDefinition) (*model.Resource, bool) {
+func restoringReplica(w *model.World, s *model.SnapshotDefinition) (*model.Resource, bool) {
 	for _, n := range s.Nodes {
-		if r, copying := restoring.RestoringReplica(w, s, n.Node); copying {
+		if r, inUse := restoring.RestoringReplica(w, s, n.Node); inUse {
 			return r, true
 		}
 	}
 	return nil, false
 }
 
-// dropDefinition deletes the definition that a restore had made, if nothing else is in it.
+// dropDefinition deletes the resource definition that a restore created, if it has no replicas and no
+// snapshots.
 func dropDefinition(tx *model.Tx, t *model.Transfer) {
 	d, ok := tx.Definitions.Get(t.Definition)
-	if !ok || t.CreatedDefinition != d.UUID || d.Deleting != nil || deployed(tx.World, d.Name) {
+	createdByRestore := ok && t.CreatedDefinition == d.UUID
+	if !createdByRestore || d.Deleting != nil || hasReplicas(tx.World, d.Name) {
 		return
 	}
 	for s := range tx.Snapshots.Under(d.Name) {
@@ -62,45 +65,47 @@ func dropDefinition(tx *model.Tx, t *model.Transfer) {
 	tx.PutDefinition(&next)
 }
 
-// end notes that a transfer is over, and forgets older ones of the same kind: the last good one
-// is what the next backup rests on, and the last failure is worth to be seen.
-func end(tx *model.Tx, t *model.Transfer) {
-	// A backup of an old snapshot replaces a newer backup neither as the base nor as the measure of age.
-	last := Last(tx.World, t.Definition, t.Remote)
+// markDone ends a transfer and deletes older transfers of the same kind. It keeps the last successful
+// transfer, which is the base of the next backup, and the last failure, which is shown to users.
+func markDone(tx *model.Tx, t *model.Transfer) {
+	// A backup of an old snapshot must not replace a newer backup, either as the base or for the backup age.
+	last := LastSuccessful(tx.World, t.Definition, t.Remote)
 	outdated := t.Taken != nil && last != nil && last.DataTime().After(*t.Taken)
 	next := *t
 	next.Phase, next.Ended, next.From = model.TransferDone, &tx.Now, nil
 	tx.PutTransfer(&next)
-	for _, o := range of(tx.World, t.Definition, t.Remote, t.Kind) {
-		keeps := o.Problem == "" && t.Problem != "" || outdated && o.ID == last.ID
-		if o.ID != t.ID && !o.Active() && !keeps {
+	for _, o := range transfersOf(tx.World, t.Definition, t.Remote, t.Kind) {
+		isLastSuccess := o.Problem == "" && t.Problem != ""
+		hasNewerData := outdated && o.ID == last.ID
+		keep := isLastSuccess || hasNewerData
+		if o.ID != t.ID && !o.Active() && !keep {
 			tx.DeleteTransfer(o)
 		}
 	}
 }
 
-// Deleted ends a deletion; why tells what is left, empty for nothing.
-func Deleted(tx *model.Tx, t *model.Transfer, why string) {
-	if why == "" {
+// FinishDelete ends a deletion. The reason describes what could not be deleted and is empty on success.
+func FinishDelete(tx *model.Tx, t *model.Transfer, reason string) {
+	if reason == "" {
 		editDamage(tx, t.Remote, func(d model.Damage) bool { return slices.Contains(t.Objects, d.Backup+".meta") })
 		tx.DeleteTransfer(t)
 		return
 	}
 	next := *t
-	next.Problem = why
-	end(tx, &next)
+	next.Problem = reason
+	markDone(tx, &next)
 }
 
-// Stored notes that a backup is complete at its remote.
-func Stored(tx *model.Tx, t *model.Transfer, bytes int64) {
+// FinishUpload records that a backup is complete on its remote.
+func FinishUpload(tx *model.Tx, t *model.Transfer, bytes int64) {
 	next := *t
 	next.Bytes, next.Problem = bytes, ""
-	mark(tx, &next, "Success")
-	end(tx, &next)
+	setShippingStatus(tx, &next, "Success")
+	markDone(tx, &next)
 }
 
-// Fetched notes that all data of a restore is on its node, and makes replicas of it.
-func Fetched(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
+// FinishDownload records that all data of a restore is on its node, and creates replicas from it.
+func FinishDownload(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	if !ok || s.UUID != t.SnapshotUUID {
 		Fail(tx, t, "its snapshot was deleted in the meantime", false)
@@ -112,14 +117,14 @@ func Fetched(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 		next.Nodes[i].Created, next.Nodes[i].Incoming = &tx.Now, false
 	}
 	tx.PutSnapshot(&next)
-	mark(tx, t, "Success")
-	moved := *t
-	moved.Bytes = rep.TransferredKiB * 1024
+	setShippingStatus(tx, t, "Success")
+	updated := *t
+	updated.Bytes = rep.TransferredKiB * 1024
 	if t.DownloadOnly {
 		if t.From != nil && t.From.Keep > 0 {
-			forgetSnapshots(tx, oldSnapshots(tx.World, t, targetProps, t.From.Keep))
+			deleteSnapshots(tx, expiredSnapshots(tx.World, t, targetProps, t.From.Keep))
 		}
-		end(tx, &moved)
+		markDone(tx, &updated)
 		return nil
 	}
 	d, ok := tx.Definitions.Get(t.Definition)
@@ -127,73 +132,73 @@ func Fetched(tx *model.Tx, t *model.Transfer, rep link.ShipReport) error {
 		Fail(tx, t, "its resource definition was deleted in the meantime", false)
 		return nil
 	}
-	if t.Replace && deployed(tx.World, d.Name) {
-		moved.Phase = model.TransferReplacing
-		tx.PutTransfer(&moved)
+	if t.Replace && hasReplicas(tx.World, d.Name) {
+		updated.Phase = model.TransferReplacing
+		tx.PutTransfer(&updated)
 		return nil
 	}
-	moved.Replace = false
+	updated.Replace = false
 	s, _ = tx.Snapshots.Get(t.Definition, t.Snapshot)
 	if _, err := restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: d}); err != nil {
 		return err
 	}
-	moved.Phase = model.TransferRestoring
-	tx.PutTransfer(&moved)
+	updated.Phase = model.TransferRestoring
+	tx.PutTransfer(&updated)
 	return nil
 }
 
-// Restored ends those restores whose replicas are there: their snapshot is not needed any more.
-func Restored(tx *model.Tx) {
-	for _, t := range all(tx.World) {
+// FinishRestores ends the restores whose replicas are complete, and deletes their snapshots.
+func FinishRestores(tx *model.Tx) {
+	for _, t := range allTransfers(tx.World) {
 		if t.Phase != model.TransferRestoring {
 			continue
 		}
-		if undone(tx.World, t) {
-			Fail(tx, t, "no replica could be made of the backup, and the resource has its old data again; 'holdfast status' shows why", false)
+		if isReverted(tx.World, t) {
+			Fail(tx, t, "no replica could be created from the backup, and the resource was reverted to its previous data; 'holdfast status' shows the reason", false)
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 		if ok {
-			if _, copying := copied(tx.World, s); copying || rollback.IsSnapshotNeeded(tx.World, s) {
+			if _, inUse := restoringReplica(tx.World, s); inUse || rollback.IsSnapshotNeeded(tx.World, s) {
 				continue
 			}
 			if s.Deleting == nil {
 				snapshotting.Abort(tx, s)
 			}
 		}
-		end(tx, t)
+		markDone(tx, t)
 	}
 }
 
-// GiveUp fails transfers that cannot come to an end: their snapshot, remote or node is gone.
-func GiveUp(tx *model.Tx) {
-	for _, t := range all(tx.World) {
+// FailOrphaned fails the transfers that cannot complete because their snapshot, remote or node was deleted.
+func FailOrphaned(tx *model.Tx) {
+	for _, t := range allTransfers(tx.World) {
 		if t.Phase != model.TransferQueued && t.Phase != model.TransferRunning || t.Kind == model.TransferDelete {
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 		if t.Kind == model.TransferVerify {
-			s, ok = &model.SnapshotDefinition{}, true // it needs none
+			s, ok = &model.SnapshotDefinition{}, true // a verification needs no snapshot
 		}
-		_, reachable := tx.Remotes.Get(t.Remote)
-		reachable = reachable || t.From != nil || t.Remote == model.LocalRemote
-		_, known := tx.Nodes.Get(t.Node)
+		_, hasRemote := tx.Remotes.Get(t.Remote)
+		hasRemote = hasRemote || t.From != nil || t.Remote == model.LocalRemote
+		_, hasNode := tx.Nodes.Get(t.Node)
 		switch {
 		case !ok || s.UUID != t.SnapshotUUID || s.Deleting != nil:
 			Fail(tx, t, "its snapshot was deleted", false)
-		case !reachable:
+		case !hasRemote:
 			Fail(tx, t, "its remote was deleted", false)
-		case t.Node != "" && !known:
+		case t.Node != "" && !hasNode:
 			Fail(tx, t, "its node was deleted", false)
 		}
 	}
 }
 
-// Recover gives up the backups whose snapshot was being taken when the controller ended.
+// Recover fails the backups whose snapshot was being taken when the controller stopped.
 func Recover(tx *model.Tx) {
-	for _, t := range all(tx.World) {
+	for _, t := range allTransfers(tx.World) {
 		if t.Phase == model.TransferPreparing {
-			Fail(tx, t, "the controller ended while its snapshot was being taken", false)
+			Fail(tx, t, "the controller stopped while the snapshot was being taken", false)
 		}
 	}
 }

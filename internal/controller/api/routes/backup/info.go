@@ -13,32 +13,35 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// chosen finds the backup that a request means: by its id, or the newest of a resource.
-func chosen(r *routes.Request, id, resource, snapshot string) (*backupmanifest.Backup, error) {
+// selectBackup returns the backup that a request refers to, either by ID or as the newest backup of a
+// resource.
+func selectBackup(r *routes.Request, id, resource, snapshot string) (*backupmanifest.Backup, error) {
 	rem := r.Param("remote")
 	if id == "" && resource == "" && snapshot == "" {
-		return nil, apierror.New(v1.FailInvalidRequest, "The request does not say which backup is meant.").
-			Because("fields 'last_backup', 'src_rsc_name' and 'src_snap_name' are all empty").Fix("Name a backup's id, or a resource for its newest backup.")
+		return nil, apierror.New(v1.FailInvalidRequest, "The request does not specify a backup.").
+			Because("fields 'last_backup', 'src_rsc_name' and 'src_snap_name' are all empty").Fix("Specify a backup ID, or a resource to select its newest backup.")
 	}
-	for _, b := range slices.Backward(r.Catalogue.Backups) {
-		right := id == "" || b.ID() == backupmanifest.IDOf(id)
-		if right && (resource == "" || model.Key(b.Resource) == model.Key(resource)) && (snapshot == "" || model.Key(b.SnapshotName()) == model.Key(snapshot)) {
+	for _, b := range slices.Backward(r.Catalog.Backups) {
+		idMatches := id == "" || b.ID() == backupmanifest.IDOf(id)
+		resourceMatches := resource == "" || model.Key(b.Resource) == model.Key(resource)
+		snapshotMatches := snapshot == "" || model.Key(b.SnapshotName()) == model.Key(snapshot)
+		if idMatches && resourceMatches && snapshotMatches {
 			return &b, nil
 		}
 	}
 	return nil, apierror.New(v1.FailNotFoundBackup, "Remote '%s' has no such backup.", rem).
-		Because("nothing there fits to id '%s', resource '%s' and snapshot '%s'", id, resource, snapshot).Fix("See 'backup list %s'.", rem).Ref("Remote", rem)
+		Because("no backup matches ID '%s', resource '%s' and snapshot '%s'", id, resource, snapshot).Fix("See 'backup list %s'.", rem).Ref("Remote", rem)
 }
 
-// chosenToRestore is chosen for a restore. Without DRBD each node has different data, so the newest
-// backup is not necessarily of the disk that the user means.
-func chosenToRestore(r *routes.Request, id, resource, snapshot string) (*backupmanifest.Backup, error) {
-	b, err := chosen(r, id, resource, snapshot)
+// selectForRestore is like selectBackup but rejects an ambiguous choice. Without DRBD, each node has
+// different data, so the newest backup is not necessarily of the disk that the user wants.
+func selectForRestore(r *routes.Request, id, resource, snapshot string) (*backupmanifest.Backup, error) {
+	b, err := selectBackup(r, id, resource, snapshot)
 	if err != nil || id != "" || diskOf(b) == "" {
 		return b, err
 	}
 	newest := map[string]string{}
-	for _, o := range r.Catalogue.ForResource(b.Resource, snapshot) {
+	for _, o := range r.Catalog.ForResource(b.Resource, snapshot) {
 		if disk := diskOf(o); disk != "" {
 			newest[disk] = "'" + o.ID() + "' of node '" + o.Manifest.Node + "'"
 		}
@@ -53,7 +56,7 @@ func chosenToRestore(r *routes.Request, id, resource, snapshot string) (*backupm
 		Ref("Remote", r.Param("remote"))
 }
 
-// diskOf returns the key of the node whose unreplicated disk a backup contains; empty with DRBD.
+// diskOf returns the key of the node whose unreplicated disk a backup contains, or "" for a DRBD resource.
 func diskOf(b *backupmanifest.Backup) string {
 	if b.Manifest.Find(v1.LayerTypeDrbd) != nil {
 		return ""
@@ -61,19 +64,19 @@ func diskOf(b *backupmanifest.Backup) string {
 	return model.Key(b.Manifest.Node)
 }
 
-// info tells what restoring a backup would fetch, and whether there is room for it.
+// info reports what restoring a backup would download and whether there is enough space for it.
 func info(w *model.World, r *routes.Request) (any, error) {
 	in := r.Body.(*v1.BackupInfoRequest)
-	b, err := chosenToRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
+	b, err := selectForRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
 	if err != nil {
 		return nil, err
 	}
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
 		return nil, err
 	}
-	chain, missing := r.Catalogue.Chain(b)
+	chain, missing := r.Catalog.Chain(b)
 	if missing != "" {
-		return nil, broken(r.Param("remote"), b, "backup '"+missing+"', on which it rests, is not there")
+		return nil, notRestorableError(r.Param("remote"), b, "its base backup '"+missing+"' is missing")
 	}
 	out := v1.BackupInfo{Rsc: b.Resource, Snap: b.SnapshotName(), Full: chain[0].Name.ManifestKey(), Latest: b.ID(), Count: int32(len(chain)), Storpools: []v1.BackupInfoStorPool{}}
 	for _, nr := range b.Numbers() {
@@ -87,9 +90,9 @@ func info(w *model.World, r *routes.Request) (any, error) {
 			out.Storpools = append(out.Storpools, v1.BackupInfoStorPool{Name: v.Pool.Name, ProviderKind: v.Pool.Provider})
 		}
 		p := &out.Storpools[i]
-		for j, one := range slices.Backward(chain) {
-			for _, o := range objectOf(one, nr) {
-				row := v1.BackupInfoVolume{Name: o.Key, LayerType: v1.LayerTypeStorage, DlSizeKiB: kib(one.Bytes[o.Key])}
+		for j, member := range slices.Backward(chain) {
+			for _, o := range dataObjects(member, nr) {
+				row := v1.BackupInfoVolume{Name: o.Key, LayerType: v1.LayerTypeStorage, DlSizeKiB: kib(member.Bytes[o.Key])}
 				if j == len(chain)-1 {
 					row.AllocSizeKiB, row.UsableSizeKiB = v.SnapshotAllocated, v.Usable
 				}
@@ -98,19 +101,19 @@ func info(w *model.World, r *routes.Request) (any, error) {
 			}
 		}
 	}
-	return out, room(w, in, &out)
+	return out, addRemainingSpace(w, in, &out)
 }
 
 func kib(bytes int64) int64 { return (bytes + 1023) / 1024 }
 
-// room tells what would be left in the pools of a node.
-func room(w *model.World, in *v1.BackupInfoRequest, out *v1.BackupInfo) error {
+// addRemainingSpace computes the space that would remain in the storage pools of the requested node.
+func addRemainingSpace(w *model.World, in *v1.BackupInfoRequest, out *v1.BackupInfo) error {
 	if in.NodeName == "" {
 		return nil
 	}
 	for i := range out.Storpools {
 		p := &out.Storpools[i]
-		pool, err := target(w, in.NodeName, p.Name, in.StorPoolMap)
+		pool, err := targetPool(w, in.NodeName, p.Name, in.StorPoolMap)
 		if err != nil {
 			return err
 		}
@@ -125,10 +128,10 @@ func room(w *model.World, in *v1.BackupInfoRequest, out *v1.BackupInfo) error {
 	return nil
 }
 
-func broken(rem string, b *backupmanifest.Backup, why string) error {
-	return apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", b.ID()).Because("%s", why).
-		Fix("Choose another one; 'backup list %s' shows which can be restored.", rem).Ref("Remote", rem)
+func notRestorableError(rem string, b *backupmanifest.Backup, reason string) error {
+	return apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", b.ID()).Because("%s", reason).
+		Fix("Choose another backup; 'backup list %s' shows which are restorable.", rem).Ref("Remote", rem)
 }
 
-// volumeOf is a volume's number as descriptions have it.
-func volumeOf(nr int) string { return strconv.Itoa(nr) }
+// volumeKey returns the key of a volume in a manifest.
+func volumeKey(nr int) string { return strconv.Itoa(nr) }

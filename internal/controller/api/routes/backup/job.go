@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Job is what the node of a transfer is told to do. A restore needs the backups at its remote.
+// Job returns the job for the node of a transfer. A restore requires the catalog of its remote.
 func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.ShipJob, error) {
 	job := link.ShipJob{ID: t.ID, Kind: link.ShipUpload, Resource: t.Definition, Snapshot: t.Snapshot}
 	var err error
-	if job.Remote, err = storeOf(w, t); err != nil {
+	if job.Remote, err = jobRemote(w, t); err != nil {
 		return job, err
 	}
 	job.Remote.Ports = listenPorts(w)
@@ -22,21 +22,21 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 	}
 	if t.Kind == model.TransferVerify {
 		job.Kind = link.ShipVerify
-		job.Volumes, err = incoming(nil, t, c)
+		job.Volumes, err = volumesToRead(nil, t, c)
 		return job, err
 	}
 	s, ok := w.Snapshots.Get(t.Definition, t.Snapshot)
-	n, here := model.SnapshotNode{}, false
+	n, onNode := model.SnapshotNode{}, false
 	if ok {
-		n, here = s.On(t.Node)
+		n, onNode = s.On(t.Node)
 	}
-	if !here {
-		return job, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s' any more.", t.Snapshot, t.Definition, t.Node)
+	if !onNode {
+		return job, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is no longer on node '%s'.", t.Snapshot, t.Definition, t.Node)
 	}
 	if t.Kind == model.TransferRestore || t.Kind == model.TransferRestoreTest {
 		job.Kind, job.Check = link.ShipDownload, t.Kind == model.TransferRestoreTest
-		job.Volumes, err = incoming(n.Devices, t, c)
-		based(w, t, job.Volumes)
+		job.Volumes, err = volumesToRead(n.Devices, t, c)
+		setBaseDevices(w, t, job.Volumes)
 		if t.From != nil && t.From.Linstor != nil {
 			job.Remote.Listen = keysOf(job.Volumes)
 		}
@@ -46,13 +46,14 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 	for _, d := range n.Devices {
 		job.Volumes = append(job.Volumes, link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, Objects: []link.ShipObject{{Key: name.Volume("", d.Number)}}})
 	}
-	based(w, t, job.Volumes)
+	setBaseDevices(w, t, job.Volumes)
 	return job, nil
 }
 
-// Current completes a job by what may change while it runs: its bandwidth, and where its volumes go.
-func Current(w *model.World, t *model.Transfer, job link.ShipJob) link.ShipJob {
-	job.Deliver, job.RateKiB = delivery(t, job.Volumes), share(w, t.Remote)
+// RefreshJob updates the fields of a job that may change while it runs: its bandwidth limit and the
+// destination of its volumes.
+func RefreshJob(w *model.World, t *model.Transfer, job link.ShipJob) link.ShipJob {
+	job.Deliver, job.RateKiB = delivery(t, job.Volumes), bandwidthShare(w, t.Remote)
 	return job
 }
 
@@ -66,8 +67,8 @@ func keysOf(volumes []link.ShipVolume) []string {
 	return out
 }
 
-// based names the devices of the earlier snapshot that a transfer rests on.
-func based(w *model.World, t *model.Transfer, volumes []link.ShipVolume) {
+// setBaseDevices sets the devices of the base snapshot for an incremental transfer.
+func setBaseDevices(w *model.World, t *model.Transfer, volumes []link.ShipVolume) {
 	old, ok := w.Snapshots.Get(t.Definition, t.BaseSnapshot)
 	if !ok {
 		return
@@ -77,9 +78,9 @@ func based(w *model.World, t *model.Transfer, volumes []link.ShipVolume) {
 	}
 }
 
-// storeOf is where the data of a transfer goes to or comes from. What another cluster fetches has
-// no place.
-func storeOf(w *model.World, t *model.Transfer) (link.Remote, error) {
+// jobRemote returns the destination or source of a transfer's data. It is empty if another cluster fetches
+// the data.
+func jobRemote(w *model.World, t *model.Transfer) (link.Remote, error) {
 	switch {
 	case t.To != nil:
 		return link.Remote{}, nil
@@ -105,15 +106,15 @@ func baseDevice(s *model.SnapshotDefinition, node string, number int) string {
 	return ""
 }
 
-// incoming are the volumes of a backup with the objects that they are made of. Without devices
-// they are only read.
-func incoming(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanifest.Catalog) ([]link.ShipVolume, error) {
+// volumesToRead returns the volumes of a backup with the objects that contain their data. If devices is nil,
+// the objects are read but not written to a device.
+func volumesToRead(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanifest.Catalog) ([]link.ShipVolume, error) {
 	b, ok := c.Find(t.Backup)
 	if !ok {
-		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' is not at remote '%s' any more.", t.Backup, t.Remote).Fix("Choose another one; see 'backup list %s'.", t.Remote)
+		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' no longer exists on remote '%s'.", t.Backup, t.Remote).Fix("Choose another backup; see 'backup list %s'.", t.Remote)
 	}
-	if why := c.RestoreProblem(b); why != "" {
-		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", t.Backup).Because("%s", why).Fix("Choose another one; see 'backup list %s'.", t.Remote)
+	if reason := c.RestoreProblem(b); reason != "" {
+		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", t.Backup).Because("%s", reason).Fix("Choose another backup; see 'backup list %s'.", t.Remote)
 	}
 	chain, _ := c.Chain(b)
 	var out []link.ShipVolume
@@ -124,18 +125,18 @@ func incoming(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanife
 	}
 	for _, d := range devices {
 		storage, _ := b.Manifest.Storage(d.Number)
-		v := link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, SizeKiB: max(storage.Usable, b.Manifest.Definition.Volumes[volumeOf(d.Number)].SizeKiB)}
-		for _, one := range chain {
-			v.Objects = append(v.Objects, objectOf(one, d.Number)...)
+		v := link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, SizeKiB: max(storage.Usable, b.Manifest.Definition.Volumes[volumeKey(d.Number)].SizeKiB)}
+		for _, member := range chain {
+			v.Objects = append(v.Objects, dataObjects(member, d.Number)...)
 		}
 		out = append(out, v)
 	}
 	return out, nil
 }
 
-// objectOf is the object with the data of a volume; there is none where the volume came later. The
-// metadata of layers is made anew.
-func objectOf(b *backupmanifest.Backup, number int) []link.ShipObject {
+// dataObjects returns the object that contains the data of a volume, or nil if the volume was added after
+// this backup. Layer metadata is not restored but recreated.
+func dataObjects(b *backupmanifest.Backup, number int) []link.ShipObject {
 	key, ok := b.Data(number)
 	if !ok {
 		return nil

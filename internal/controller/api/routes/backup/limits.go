@@ -10,27 +10,27 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// keyLimit is the property with the number of transfers that a node works on at a time.
+// keyLimit is the property that limits the number of concurrent transfers on a node.
 const keyLimit = "BackupShipping/MaxConcurrentBackupsPerNode"
 
-// keyRate is the property with the limit for all of them together.
+// keyRate is the property that limits the total bandwidth of a node's transfers.
 const keyRate = "BackupShipping/MaxRate"
 
-// defaultLimit holds where nobody has set one: many at once only share one network.
+// defaultLimit applies if keyLimit is not set. It is low because concurrent transfers share the same network.
 const defaultLimit = 3
 
-// busy says why a node takes no more work; empty where it does.
-func busy(w *model.World, node string) string {
+// nodeBusyReason returns why a node cannot start another transfer, or "" if it can.
+func nodeBusyReason(w *model.World, node string) string {
 	if !w.Online(node) {
-		return "node '" + node + "' is not online"
+		return "node '" + node + "' is offline"
 	}
-	if n, limit := moving(w, node), limitOn(w, node); limit >= 0 && n >= limit {
-		return fmt.Sprintf("node '%s' is working on %d others", node, n)
+	if n, limit := runningOnNode(w, node), limitOn(w, node); limit >= 0 && n >= limit {
+		return fmt.Sprintf("node '%s' is already running %d transfers", node, n)
 	}
 	return ""
 }
 
-func moving(w *model.World, node string) int {
+func runningOnNode(w *model.World, node string) int {
 	n := 0
 	for t := range w.Transfers.All {
 		if t.Phase == model.TransferRunning && model.Key(t.Node) == model.Key(node) {
@@ -40,21 +40,22 @@ func moving(w *model.World, node string) int {
 	return n
 }
 
-func limitOn(w *model.World, node string) int { return setting(w, node, keyLimit, defaultLimit) }
+func limitOn(w *model.World, node string) int { return intProp(w, node, keyLimit, defaultLimit) }
 
-// Rate is how much a node may move for its backups, in KiB a second; 0 is no limit.
-func Rate(w *model.World, node string) int64 { return int64(max(setting(w, node, keyRate, 0), 0)) }
+// Rate returns the bandwidth limit for a node's transfers in KiB per second. 0 means no limit.
+func Rate(w *model.World, node string) int64 { return int64(max(intProp(w, node, keyRate, 0), 0)) }
 
-// setting is a number that a node has, or the controller for all of them.
-func setting(w *model.World, node, key string, missing int) int {
+// intProp returns an integer property of a node, or of the controller if the node does not set it.
+func intProp(w *model.World, node, key string, fallback int) int {
 	if n, err := strconv.Atoi(prop.NonEmpty(key, w.NodeScope(node).NodeOptions()...)); err == nil {
 		return n
 	}
-	return missing
+	return fallback
 }
 
-// movingAt counts the backups that are being sent to a remote, and all transfers that move data there.
-func movingAt(w *model.World, rem string) (backups, transfers int64) {
+// runningOnRemote counts the running backups to a remote, and all running transfers that move data to or from
+// it.
+func runningOnRemote(w *model.World, rem string) (backups, transfers int64) {
 	for t := range w.Transfers.All {
 		if t.Phase != model.TransferRunning || t.Kind == model.TransferDelete || model.Key(t.Remote) != model.Key(rem) {
 			continue
@@ -67,29 +68,30 @@ func movingAt(w *model.World, rem string) (backups, transfers int64) {
 	return backups, transfers
 }
 
-// remoteBusy says why a remote takes no more backups; empty where it does.
-func remoteBusy(w *model.World, rem string) string {
+// remoteBusyReason returns why a remote cannot accept another backup, or "" if it can.
+func remoteBusyReason(w *model.World, rem string) string {
 	r, ok := w.Remotes.Get(rem)
 	if !ok || r.MaxConcurrent == 0 {
 		return ""
 	}
-	if n, _ := movingAt(w, rem); n < int64(r.MaxConcurrent) {
+	if n, _ := runningOnRemote(w, rem); n < int64(r.MaxConcurrent) {
 		return ""
 	}
-	return fmt.Sprintf("remote '%s' takes %d at a time", r.Name, r.MaxConcurrent)
+	return fmt.Sprintf("remote '%s' has reached its limit of %d concurrent backups", r.Name, r.MaxConcurrent)
 }
 
-// share is an equal part of a remote's bandwidth, in KiB a second; 0 is no limit.
-func share(w *model.World, rem string) int64 {
+// bandwidthShare returns one transfer's equal share of a remote's bandwidth in KiB per second. 0 means no
+// limit.
+func bandwidthShare(w *model.World, rem string) int64 {
 	r, ok := w.Remotes.Get(rem)
 	if !ok || r.MaxRateKiB == 0 {
 		return 0
 	}
-	_, n := movingAt(w, rem)
+	_, n := runningOnRemote(w, rem)
 	return max(int64(r.MaxRateKiB)/max(n, 1), 1)
 }
 
-// listenPorts are where nodes may listen for a transfer.
+// listenPorts returns the port ranges on which nodes may listen for a transfer.
 func listenPorts(w *model.World) (out []link.PortRange) {
 	ranges, err := name.ParseRanges(w.Props()["SnapshotShipping/TcpPortRange"], 1, name.MaxPort)
 	if err != nil || len(ranges) == 0 {

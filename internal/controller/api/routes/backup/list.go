@@ -11,48 +11,51 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// list shows what is at a remote, what is on its way there, and the last failure of each
-// resource.
+// list returns the backups on a remote, the backups in progress, and the last failure of each resource.
 func list(w *model.World, r *routes.Request) (any, error) {
 	names, snaps := routes.NameFilter(r, "rsc_name"), routes.NameFilter(r, "snap_name")
 	out := v1.BackupList{Linstor: map[string]v1.Backup{}, Other: &v1.BackupOther{}}
-	for i := range r.Catalogue.Backups {
-		b := &r.Catalogue.Backups[i]
+	for i := range r.Catalog.Backups {
+		b := &r.Catalog.Backups[i]
 		if names.Has(b.Resource) && snaps.Has(b.SnapshotName()) {
-			one := shown(r.Catalogue, b, damageOf(w, r.Param("remote"), r.Catalogue, b))
-			one.Verification = proof(w, r.Param("remote"), b)
-			out.Linstor[b.ID()] = one
+			row := renderBackup(r.Catalog, b, damageOf(w, r.Param("remote"), r.Catalog, b))
+			row.Verification = lastVerification(w, r.Param("remote"), b)
+			out.Linstor[b.ID()] = row
 		}
 	}
-	noteAges(w, r, out.Linstor)
-	sent := map[string]bool{}
+	setAges(w, r, out.Linstor)
+	uploading := map[string]bool{}
 	for t := range w.Transfers.All {
 		if model.Key(t.Remote) != model.Key(r.Param("remote")) {
 			continue
 		}
 		if t.Kind != model.TransferBackup {
 			if b, ok := out.Linstor[t.Backup]; ok && t.From == nil {
-				out.Linstor[t.Backup] = withReader(b, t, r.Catalogue)
+				out.Linstor[t.Backup] = withReadStatus(b, t, r.Catalog)
 			}
 			continue
 		}
 		for _, o := range t.Objects {
-			sent[o] = t.Active()
+			uploading[o] = t.Active()
 		}
-		if _, there := r.Catalogue.Find(t.Backup); !there && (t.Active() || t.Problem != "" || t.To != nil) && names.Has(t.Definition) && snaps.Has(t.Snapshot) {
-			out.Linstor[t.Backup] = underway(t, r.Catalogue)
+		_, inCatalog := r.Catalog.Find(t.Backup)
+		relevant := t.Active() || t.Problem != "" || t.To != nil
+		matches := names.Has(t.Definition) && snaps.Has(t.Snapshot)
+		if !inCatalog && relevant && matches {
+			out.Linstor[t.Backup] = renderTransfer(t, r.Catalog)
 		}
 	}
-	for _, o := range r.Catalogue.Others {
-		if !sent[o] {
+	for _, o := range r.Catalog.Others {
+		if !uploading[o] {
 			out.Other.Files = append(out.Other.Files, o)
 		}
 	}
 	return out, nil
 }
 
-// withReader adds what a transfer that reads a backup has to tell: how far it is, or why a restore has failed.
-func withReader(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
+// withReadStatus adds the status of a transfer that reads a backup: its progress, or the reason why a restore
+// failed.
+func withReadStatus(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
 	switch {
 	case t.Phase == model.TransferRunning:
 		b.Progress = progress(t, c)
@@ -62,12 +65,12 @@ func withReader(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalog) v1.Ba
 	return b
 }
 
-func shown(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *model.Damage) v1.Backup {
-	out := v1.Backup{ID: b.ID(), StartTime: milli(b.Manifest.Started), StartTimestamp: b.Manifest.Started, FinishedTime: milli(b.Manifest.Finished), FinishedTimestamp: b.Manifest.Finished,
+func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *model.Damage) v1.Backup {
+	out := v1.Backup{ID: b.ID(), StartTime: formatMillis(b.Manifest.Started), StartTimestamp: b.Manifest.Started, FinishedTime: formatMillis(b.Manifest.Finished), FinishedTimestamp: b.Manifest.Finished,
 		OriginRsc: b.Manifest.Resource, OriginSnap: b.SnapshotName(), OriginNode: b.Manifest.Node, BasedOnID: b.Manifest.BasedOn, S3: &v1.BackupS3{MetaName: b.Name.ManifestKey()}, Vlms: []v1.BackupVolumes{}}
 	for _, nr := range b.Numbers() {
 		for _, d := range b.Manifest.Volumes[strconv.Itoa(nr)] {
-			out.Vlms = append(out.Vlms, v1.BackupVolumes{VlmNr: int64(nr), FinishedTime: milli(d.Finished), FinishedTimestamp: d.Finished, S3: &v1.BackupVolumesS3{Key: d.Name}})
+			out.Vlms = append(out.Vlms, v1.BackupVolumes{VlmNr: int64(nr), FinishedTime: formatMillis(d.Finished), FinishedTimestamp: d.Finished, S3: &v1.BackupVolumesS3{Key: d.Name}})
 		}
 	}
 	out.Unreplicated = diskOf(b) != ""
@@ -81,11 +84,13 @@ func shown(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *model.Da
 	return out
 }
 
-// proof is when a backup was last read back; nil for never, as far as is known.
-func proof(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupVerification {
+// lastVerification returns the most recent known verification of a backup, or nil.
+func lastVerification(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupVerification {
 	var out *v1.BackupVerification
 	for t := range w.Transfers.Under(b.Resource) {
-		if t.Kind != model.TransferVerify && t.Kind != model.TransferRestoreTest || t.Ended == nil || t.Aborted || t.Backup != b.ID() || model.Key(t.Remote) != model.Key(rem) {
+		finished := t.Ended != nil && !t.Aborted
+		sameBackup := t.Backup == b.ID() && model.Key(t.Remote) == model.Key(rem)
+		if !isVerification(t) || !finished || !sameBackup {
 			continue
 		}
 		if out == nil || t.Ended.UnixMilli() > out.Timestamp {
@@ -96,11 +101,11 @@ func proof(w *model.World, rem string, b *backupmanifest.Backup) *v1.BackupVerif
 	return out
 }
 
-func underway(t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
-	out := v1.Backup{ID: t.Backup, StartTime: stamp(t.Requested), StartTimestamp: t.Requested.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
+func renderTransfer(t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
+	out := v1.Backup{ID: t.Backup, StartTime: formatTime(t.Requested), StartTimestamp: t.Requested.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
 		OriginNode: t.Node, Vlms: []v1.BackupVolumes{}, Shipping: t.Active() && t.Phase != model.TransferCleaning, FailMessages: t.Problem, BasedOnID: t.BaseBackup}
 	if t.Phase == model.TransferDone && t.Problem == "" {
-		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, stamp(*t.Ended), t.Ended.UnixMilli()
+		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, formatTime(*t.Ended), t.Ended.UnixMilli()
 	}
 	out.Progress = progress(t, c)
 	return out
@@ -118,12 +123,13 @@ func progress(t *model.Transfer, c *backupmanifest.Catalog) *v1.BackupProgress {
 	return &p
 }
 
-// noteAges marks this cluster's newest good backup of each resource, or unreplicated disk, with its age.
-func noteAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
+// setAges sets the age on this cluster's newest valid backup of each resource or unreplicated disk.
+func setAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
 	seen := map[string]bool{}
-	for _, b := range slices.Backward(r.Catalogue.Backups) {
+	for _, b := range slices.Backward(r.Catalog.Backups) {
 		row, ok := listed[b.ID()]
-		bad := ok && (!row.Success || row.Verification != nil && row.Verification.Problem != "")
+		failedVerification := row.Verification != nil && row.Verification.Problem != ""
+		bad := ok && (!row.Success || failedVerification)
 		source := model.Key(b.Resource, diskOf(&b))
 		if bad || seen[source] || b.Manifest.Cluster != w.Props()["Cluster/LocalID"] {
 			continue
@@ -136,14 +142,14 @@ func noteAges(w *model.World, r *routes.Request, listed map[string]v1.Backup) {
 	}
 }
 
-func milli(at int64) string {
+func formatMillis(at int64) string {
 	if at == 0 {
 		return ""
 	}
-	return stamp(time.UnixMilli(at))
+	return formatTime(time.UnixMilli(at))
 }
 
-// queue shows the backups that wait for a node: by node, or by snapshot with the nodes.
+// queue lists the backups that are waiting for a node, grouped by node or by snapshot.
 func queue(w *model.World, r *routes.Request) (any, error) {
 	nodes, snaps, names, remotes := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "snapshots"), routes.NameFilter(r, "resources"), routes.NameFilter(r, "remotes")
 	byNode := map[string][]v1.SnapQueue{}
@@ -153,10 +159,10 @@ func queue(w *model.World, r *routes.Request) (any, error) {
 			continue
 		}
 		q := v1.SnapQueue{ResourceName: t.Definition, SnapshotName: t.Snapshot, RemoteName: t.Remote, Incremental: t.Incremental, StartTimestamp: t.Requested.UnixMilli(), PrefNode: t.PreferredNode}
-		if last := Last(w, t.Definition, t.Remote); t.Incremental && last != nil {
+		if last := LastSuccessful(w, t.Definition, t.Remote); t.Incremental && last != nil {
 			q.BasedOn = last.Snapshot
 		}
-		_, q.Reason = place(w, t)
+		_, q.Reason = pickNode(w, t)
 		s, ok := w.Snapshots.Get(t.Definition, t.Snapshot)
 		if !ok {
 			continue

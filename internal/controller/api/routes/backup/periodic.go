@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Properties of a resource definition whose snapshots are shipped to a node of the same cluster.
+// Properties of a resource definition whose snapshots are shipped to a node in the same cluster.
 const (
 	keyTargetNode = "SnapshotShipping/TargetNode"
 	keySourceNode = "SnapshotShipping/SourceNode"
@@ -23,33 +23,33 @@ const (
 	defaultKeep = 10
 )
 
-// periodic stands in the place of a schedule's name for these shipments; no schedule can have it.
+// periodic is the schedule name used for these shipments. It is not a valid name for a real schedule.
 const periodic = "@SnapshotShipping"
 
-// PeriodicDue lists the shipments within the cluster that are to begin now.
+// PeriodicDue returns the shipments within the cluster that are due.
 func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
 	for d := range w.Definitions.All {
-		if inherited(w, d, keyTargetNode) == "" || d.Deleting != nil {
+		if inheritedProp(w, d, keyTargetNode) == "" || d.Deleting != nil {
 			continue
 		}
-		minutes, err := strconv.Atoi(inherited(w, d, keyRunEvery))
+		minutes, err := strconv.Atoi(inheritedProp(w, d, keyRunEvery))
 		recent := func(t *model.Transfer) bool { return t.Active() || now.Sub(t.Requested).Minutes() < float64(minutes) }
-		if err != nil || minutes <= 0 || slices.ContainsFunc(of(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
+		if err != nil || minutes <= 0 || slices.ContainsFunc(transfersOf(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
 			continue
 		}
-		out = append(out, schedule.Run{Definition: d.Name, Remote: model.LocalRemote, Schedule: periodic, Node: inherited(w, d, keySourceNode), Incremental: true,
-			To: model.Destination{Definition: d.Name, Node: inherited(w, d, keyTargetNode), DownloadOnly: true}})
+		out = append(out, schedule.Run{Definition: d.Name, Remote: model.LocalRemote, Schedule: periodic, Node: inheritedProp(w, d, keySourceNode), Incremental: true,
+			To: model.Destination{Definition: d.Name, Node: inheritedProp(w, d, keyTargetNode), DownloadOnly: true}})
 	}
 	return out
 }
 
-// shipPeriodic begins a shipment within the cluster.
+// shipPeriodic starts a shipment within the cluster.
 func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
-	bad := func(code v1.Code) *apierror.Error {
-		return apierror.New(code, "No snapshot of resource '%s' is shipped.", run.Definition)
+	shipError := func(code v1.Code) *apierror.Error {
+		return apierror.New(code, "Cannot ship a snapshot of resource '%s'.", run.Definition)
 	}
 	if _, ok := tx.Nodes.Get(run.To.Node); !ok {
-		return bad(v1.FailInvalidSnapshotShippingTarget).Because("there is no node '%s'", run.To.Node).Fix("Correct property %s.", keyTargetNode)
+		return shipError(v1.FailInvalidSnapshotShippingTarget).Because("node '%s' does not exist", run.To.Node).Fix("Correct property %s.", keyTargetNode)
 	}
 	isTarget := func(node string) bool { return model.Key(node) == model.Key(run.To.Node) }
 	if nodes := slices.DeleteFunc(replica.Unreplicated(tx.World, run.Definition), isTarget); len(nodes) > 1 &&
@@ -58,7 +58,7 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 	}
 	source := periodicSource(tx.World, run)
 	if source == nil {
-		return bad(v1.FailInvalidSnapshotShippingSource).Because("the source must be an active, up to date replica on an online node other than '%s'", run.To.Node).
+		return shipError(v1.FailInvalidSnapshotShippingSource).Because("the source must be an active, UpToDate replica on an online node other than '%s'", run.To.Node).
 			Fix("See 'resource list -r %s', or correct property %s.", run.Definition, keySourceNode)
 	}
 	if target, ok := tx.Resources.Get(run.Definition, run.To.Node); ok && target.Diskless == model.Diskful {
@@ -69,11 +69,11 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 			}
 		}
 	}
-	_, err := order(tx, r, &model.Remote{Name: model.LocalRemote}, &v1.BackupCreate{RscName: run.Definition, NodeName: source.Node}, &model.Transfer{Schedule: periodic, To: &run.To})
+	_, err := enqueue(tx, r, &model.Remote{Name: model.LocalRemote}, &v1.BackupCreate{RscName: run.Definition, NodeName: source.Node}, &model.Transfer{Schedule: periodic, To: &run.To})
 	return err
 }
 
-// periodicSource is the replica whose snapshot is shipped; nil for none.
+// periodicSource returns the replica whose snapshot is shipped, or nil.
 func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	for r := range w.Resources.Under(run.Definition) {
 		switch {
@@ -86,18 +86,18 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	return source
 }
 
-// periodicKeep is how many shipped snapshots of a definition the target node keeps.
+// periodicKeep returns how many shipped snapshots of a resource the target node keeps.
 func periodicKeep(w *model.World, definition string) int {
 	if d, ok := w.Definitions.Get(definition); ok {
-		if n, err := strconv.Atoi(inherited(w, d, keyKeep)); err == nil && n > 0 {
+		if n, err := strconv.Atoi(inheritedProp(w, d, keyKeep)); err == nil && n > 0 {
 			return n
 		}
 	}
 	return defaultKeep
 }
 
-// inherited is a property of a definition or of its group; empty where neither has it.
-func inherited(w *model.World, d *model.Definition, key string) string {
+// inheritedProp returns a property of a resource definition or its group, or "" if neither sets it.
+func inheritedProp(w *model.World, d *model.Definition, key string) string {
 	value, _ := w.Prop(d, key)
 	return value
 }

@@ -13,95 +13,100 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// receivePath is where other clusters' controllers ask for what they send to be fetched.
+// receivePath is the endpoint at which the controller of another cluster asks this cluster to fetch a
+// snapshot.
 const receivePath = "/internal/backups/receive"
 
-// receivedID is the id of a transfer here by the one that it has in the sending cluster, which
-// may be this one.
-func receivedID(theirs string) string { return "received-" + theirs }
+// receivedID derives the local ID of a transfer from its ID in the sending cluster. The IDs must differ
+// because the sender may be this cluster.
+func receivedID(senderID string) string { return "received-" + senderID }
 
-// receive has a node fetch a snapshot from a node of another cluster.
+// receive makes a node fetch a snapshot from a node of another cluster.
 func receive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return Receive(tx, r.Body.(*v1.BackupReceive))
 }
 
-// Receive has a node fetch a snapshot that a node offers; asking again changes nothing.
-// FAIL_NOT_FOUND_SNAPSHOT asks for a full transfer in place of an incremental transfer.
+// Receive makes a node fetch an offered snapshot. It is idempotent. The error FAIL_NOT_FOUND_SNAPSHOT asks
+// the sender for a full transfer instead of an incremental transfer.
 func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
-	if in.ID == "" || len(in.Addresses) == 0 || in.Port <= 0 || in.Port > 65535 || in.Fingerprint == "" || in.Token == "" {
-		return nil, apierror.New(v1.FailInvalidRequest, "The snapshot cannot be fetched.").
-			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or wrong").Fix("Use 'backup ship' on the sending cluster.")
+	hasEndpoint := len(in.Addresses) > 0 && in.Port > 0 && in.Port <= 65535
+	hasCredentials := in.Fingerprint != "" && in.Token != ""
+	if in.ID == "" || !hasEndpoint || !hasCredentials {
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").
+			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or invalid").Fix("Use 'backup ship' on the sending cluster.")
 	}
-	if t := receiving(tx.World, in.ID); t != nil {
-		return []v1.ApiCallRc{apicall.Info(v1.MaskInfo, "That transfer into resource '"+t.Definition+"' is known already.")}, nil
+	if t := findReceived(tx.World, in.ID); t != nil {
+		return []v1.ApiCallRc{apicall.Info(v1.MaskInfo, "The transfer into resource '"+t.Definition+"' already exists.")}, nil
 	}
 	from := &model.Sender{Cluster: in.ClusterID, Keep: in.Keep, Meta: in.Meta, Addresses: in.Addresses, Port: in.Port, Fingerprint: in.Fingerprint, Token: in.Token}
-	c, err := Offered(from)
+	c, err := OfferedCatalog(from)
 	if err != nil {
 		return nil, err
 	}
 	b, want := &c.Backups[0], in.Restore
 	t := &model.Transfer{ID: receivedID(in.ID), Remote: remoteOf(tx.World, in.ClusterID), From: from, Schedule: in.Schedule}
 	if in.Base != "" {
-		if t.BaseSnapshot, err = beside(tx.World, in.Base, b, &want); err != nil {
+		if t.BaseSnapshot, err = placeWithBase(tx.World, in.Base, b, &want); err != nil {
 			return nil, err
 		}
-		t.Increments = receiving(tx.World, in.Base).Increments + 1
+		t.Increments = findReceived(tx.World, in.Base).Increments + 1
 	}
 	if want.NodeName == "" && want.ForceRestore {
 		want.NodeName = replicaNode(tx.World, want.TargetRscName)
 	}
 	if want.NodeName == "" {
-		if want.NodeName, err = roomiest(tx.World, b, want.StorPoolMap); err != nil {
+		if want.NodeName, err = nodeWithMostSpace(tx.World, b, want.StorPoolMap); err != nil {
 			return nil, err
 		}
 	}
-	return fetch(tx, &want, b, t)
+	return startDownload(tx, &want, b, t)
 }
 
-// maxClones bounds a chain of received ZFS snapshots: each is a clone that holds the space of all
-// earlier snapshots of the chain, also after they were deleted.
+// maxClones limits the length of a chain of received ZFS snapshots. Each is a clone that holds the space of
+// all earlier snapshots in the chain, even after they were deleted.
 const maxClones = 48
 
-// beside has a snapshot restored next to the one that it differs from, whose name it answers.
-func beside(w *model.World, theirs string, b *backupmanifest.Backup, want *v1.BackupRestore) (string, error) {
-	gone := apierror.New(v1.FailNotFoundSnapshot, "The differences alone cannot be taken.").Fix("Send all of it: 'backup ship --full'.")
-	last := receiving(w, theirs)
-	if last == nil || last.Active() || last.Problem != "" || model.Key(last.Definition) != model.Key(want.TargetRscName) || !want.DownloadOnly {
-		return "", gone.Because("the snapshot before was not received, or is forgotten")
+// placeWithBase directs an incremental snapshot to the node and storage pools of its base, and returns the
+// name of the base snapshot.
+func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, want *v1.BackupRestore) (string, error) {
+	errNoBase := apierror.New(v1.FailNotFoundSnapshot, "Cannot receive an incremental snapshot.").Fix("Send a full snapshot with 'backup ship --full'.")
+	last := findReceived(w, senderID)
+	baseReceived := last != nil && !last.Active() && last.Problem == ""
+	if !baseReceived || model.Key(last.Definition) != model.Key(want.TargetRscName) || !want.DownloadOnly {
+		return "", errNoBase.Because("there is no record that the base snapshot was received")
 	}
 	s, ok := w.Snapshots.Get(last.Definition, last.Snapshot)
 	if !ok || s.UUID != last.SnapshotUUID || s.Deleting != nil {
-		return "", gone.Because("snapshot '%s', from which they are, was deleted", last.Snapshot)
+		return "", errNoBase.Because("the base snapshot '%s' was deleted", last.Snapshot)
 	}
-	n, here := s.On(last.Node)
-	if !here || n.Created == nil || n.Deleting != nil || !w.Online(last.Node) {
-		return "", gone.Because("node '%s', which has snapshot '%s', is not online", last.Node, s.Name)
+	n, onNode := s.On(last.Node)
+	if !onNode || !isAvailable(n) || !w.Online(last.Node) {
+		return "", errNoBase.Because("node '%s', which has snapshot '%s', is offline", last.Node, s.Name)
 	}
 	if w.SnapshotLost(s, n) {
-		return "", gone.Because("snapshot '%s' is lost on node '%s'", s.Name, last.Node)
+		return "", errNoBase.Because("snapshot '%s' is lost on node '%s'", s.Name, last.Node)
 	}
 	want.NodeName, want.StorPoolMap = last.Node, map[string]string{}
 	for _, nr := range b.Numbers() {
 		i := slices.IndexFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.Number == nr })
 		storage, described := b.Manifest.Storage(nr)
 		if i < 0 || !described || storage.Pool == nil {
-			return "", gone.Because("snapshot '%s' has no volume %d", s.Name, nr)
+			return "", errNoBase.Because("snapshot '%s' has no volume %d", s.Name, nr)
 		}
 		p, known := w.Pools.Get(n.Node, n.Devices[i].Pool)
 		if !known || capability.Of(p.Kind).Has(capability.HeldBySnapshots) && last.Increments >= maxClones {
-			return "", gone.Because("storage pool '%s' has to begin a new chain of clones", n.Devices[i].Pool)
+			return "", errNoBase.Because("storage pool '%s' must start a new chain of clones", n.Devices[i].Pool)
 		}
 		want.StorPoolMap[storage.Pool.Name] = p.Name
 	}
 	return s.Name, nil
 }
 
-// Offered is the catalogue of what another cluster offers: one backup.
-func Offered(from *model.Sender) (*backupmanifest.Catalog, error) {
+// OfferedCatalog returns a catalog that contains the single backup that another cluster offers.
+func OfferedCatalog(from *model.Sender) (*backupmanifest.Catalog, error) {
 	m, err := backupmanifest.Parse(from.Meta)
 	if err != nil {
-		return nil, apierror.New(v1.FailInvalidRequest, "The snapshot cannot be fetched.").Because("field 'meta': %v", err).Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta': %v", err).Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
 	}
 	objects := map[string]int64{}
 	name := ""
@@ -115,13 +120,13 @@ func Offered(from *model.Sender) (*backupmanifest.Catalog, error) {
 	}
 	c := backupmanifest.New(objects, map[string]backupmanifest.Manifest{name: m})
 	if len(c.Backups) != 1 {
-		return nil, apierror.New(v1.FailInvalidRequest, "The snapshot cannot be fetched.").Because("field 'meta' describes no volume").Fix("Use 'backup ship' on the sending cluster.")
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta' describes no volume").Fix("Use 'backup ship' on the sending cluster.")
 	}
 	return &c, nil
 }
 
-// remoteOf is the remote for a cluster, by which its transfers are listed; empty where there is
-// none.
+// remoteOf returns the name of the remote for a cluster ID, under which its transfers are listed, or "" if
+// there is none.
 func remoteOf(w *model.World, cluster string) string {
 	for r := range w.Remotes.All {
 		if r.Kind == model.RemoteLinstor && cluster != "" && r.Cluster == cluster {
@@ -131,83 +136,85 @@ func remoteOf(w *model.World, cluster string) string {
 	return ""
 }
 
-// roomiest is the online node whose pools have the most room for a snapshot.
-func roomiest(w *model.World, b *backupmanifest.Backup, renamed map[string]string) (string, error) {
-	best, node, names := int64(-1), "", 0
-	var first error
+// nodeWithMostSpace returns the online node whose storage pools have the most free space for a snapshot.
+func nodeWithMostSpace(w *model.World, b *backupmanifest.Backup, renamed map[string]string) (string, error) {
+	best, node, online := int64(-1), "", 0
+	var firstErr error
 	for n := range w.Nodes.All {
 		if !w.Online(n.Name) {
 			continue
 		}
-		names++
-		room, err := roomOn(w, n.Name, b, renamed)
-		first = cmp.Or(first, err)
-		if err == nil && room > best {
-			best, node = room, n.Name
+		online++
+		free, err := freeSpaceOn(w, n.Name, b, renamed)
+		firstErr = cmp.Or(firstErr, err)
+		if err == nil && free > best {
+			best, node = free, n.Name
 		}
 	}
 	switch {
 	case node != "":
 		return node, nil
-	case names == 0:
-		return "", apierror.New(v1.FailNotConnected, "The snapshot cannot be fetched.").Because("no node is online").Fix("See 'node list'.")
+	case online == 0:
+		return "", apierror.New(v1.FailNotConnected, "Cannot fetch the snapshot.").Because("no node is online").Fix("See 'node list'.")
 	}
-	return "", first
+	return "", firstErr
 }
 
-// roomOn is the free space of the fullest pool that a snapshot would take on a node, in KiB.
-func roomOn(w *model.World, node string, b *backupmanifest.Backup, renamed map[string]string) (int64, error) {
-	room := int64(1) << 62
+// freeSpaceOn returns the free space, in KiB, of the fullest storage pool that a snapshot would use on a
+// node.
+func freeSpaceOn(w *model.World, node string, b *backupmanifest.Backup, renamed map[string]string) (int64, error) {
+	free := int64(1) << 62
 	for _, nr := range b.Numbers() {
 		storage, _ := b.Manifest.Storage(nr)
 		if storage.Pool == nil {
-			continue // fetch says what is missing
+			continue // startDownload reports the missing pool
 		}
-		p, err := target(w, node, storage.Pool.Name, renamed)
+		p, err := targetPool(w, node, storage.Pool.Name, renamed)
 		if err != nil {
 			return 0, err
 		}
 		if st, ok := w.PoolStatus.Get(node, p.Name); ok {
-			room = min(room, st.FreeKiB)
+			free = min(free, st.FreeKiB)
 		}
 	}
-	return room, nil
+	return free, nil
 }
 
-// receiving is the transfer that another cluster has asked for; nil for none.
-func receiving(w *model.World, theirs string) *model.Transfer {
-	i := slices.IndexFunc(all(w), func(t *model.Transfer) bool { return t.ID == receivedID(theirs) })
+// findReceived returns the transfer with the given sender's ID, or nil.
+func findReceived(w *model.World, senderID string) *model.Transfer {
+	i := slices.IndexFunc(allTransfers(w), func(t *model.Transfer) bool { return t.ID == receivedID(senderID) })
 	if i < 0 {
 		return nil
 	}
-	return all(w)[i]
+	return allTransfers(w)[i]
 }
 
-// received tells another cluster how far the fetching of its snapshot is.
-func received(w *model.World, r *routes.Request) (any, error) {
-	return Received(w, r.Param("id"))
+// receiveStatus reports the progress of a transfer to the sending cluster.
+func receiveStatus(w *model.World, r *routes.Request) (any, error) {
+	return ReceiveStatus(w, r.Param("id"))
 }
 
-// Received tells how far the fetching of a snapshot is, by the sender's id of the transfer.
-func Received(w *model.World, id string) (v1.BackupReceived, error) {
-	t := receiving(w, id)
+// ReceiveStatus returns the progress of the transfer with the given sender's ID.
+func ReceiveStatus(w *model.World, id string) (v1.BackupReceived, error) {
+	t := findReceived(w, id)
 	if t == nil {
-		return v1.BackupReceived{}, apierror.New(v1.FailNotFoundBackup, "Nothing is being fetched under that id.").Because("it was never asked for, or has been forgotten").Fix("Repeat 'backup ship' on the sending cluster.")
+		return v1.BackupReceived{}, apierror.New(v1.FailNotFoundBackup, "No transfer with that ID exists.").Because("it was never requested, or its record has been removed").Fix("Repeat 'backup ship' on the sending cluster.")
 	}
 	return v1.BackupReceived{ResourceName: t.Definition, NodeName: t.Node, Done: t.Phase == model.TransferDone, Problem: t.Problem}, nil
 }
 
-// endReceive gives up what another cluster does not send any more.
-func endReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	return EndReceive(tx, r.Param("id")), nil
+// abortReceive aborts a transfer that the other cluster has stopped sending.
+func abortReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	return AbortReceive(tx, r.Param("id")), nil
 }
 
-// EndReceive gives up fetching a snapshot, by the sender's id of the transfer.
-func EndReceive(tx *model.Tx, id string) []v1.ApiCallRc {
-	t := receiving(tx.World, id)
-	if t == nil || !t.Active() || t.Phase == model.TransferCleaning || t.Phase == model.TransferRestoring {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "Nothing is being fetched under that id."}}
+// AbortReceive aborts the transfer with the given sender's ID.
+func AbortReceive(tx *model.Tx, id string) []v1.ApiCallRc {
+	t := findReceived(tx.World, id)
+	active := t != nil && t.Active()
+	if !active || t.Phase == model.TransferCleaning || t.Phase == model.TransferRestoring {
+		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No transfer with that ID is in progress."}}
 	}
-	Fail(tx, t, "the sending cluster has ended it", true)
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "The snapshot of resource '" + t.Definition + "' is not fetched any more."}}
+	Fail(tx, t, "the sending cluster aborted it", true)
+	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "The snapshot of resource '" + t.Definition + "' is no longer being fetched."}}
 }

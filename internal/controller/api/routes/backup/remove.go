@@ -16,24 +16,25 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// remove deletes backups at a remote. What others rest on stays, unless they go as well.
+// remove deletes backups from a remote. The base of an incremental backup is kept unless the incremental is
+// deleted as well.
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	rem, err := bucket(tx.World, r)
+	rem, err := findS3Remote(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
-	picked, others, err := selected(tx.World, r)
+	picked, others, err := selectForDelete(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
-	picked, out, err := closed(r, picked)
+	picked, out, err := resolveDependents(r, picked)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range picked {
-		if t := reading(tx.World, r.Catalogue, rem.Name, b.ID()); t != nil {
-			return nil, apierror.New(v1.FailInUse, "Backup '%s' is not deleted.", b.ID()).Because("a %s of resource '%s' needs it", t.Kind, t.Definition).
-				Fix("Repeat the command when that has ended, or end it with 'backup abort %s %s'.", rem.Name, t.Definition)
+		if t := transferUsing(tx.World, r.Catalog, rem.Name, b.ID()); t != nil {
+			return nil, apierror.New(v1.FailInUse, "Cannot delete backup '%s'.", b.ID()).Because("a %s of resource '%s' needs it", routes.TransferKindName(t.Kind), t.Definition).
+				Fix("Repeat the command when that has finished, or abort it with 'backup abort %s %s'.", rem.Name, t.Definition)
 		}
 	}
 	if len(picked)+len(others) == 0 {
@@ -48,51 +49,52 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if r.Bool("dryrun", false) {
 		return append(out, apicall.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
 	}
-	t := drop(tx, rem.Name, picked, others, r.Bool("keep_snaps", false))
+	t := startDelete(tx, rem.Name, picked, others, r.Bool("keep_snaps", false))
 	id, definition := t.ID, t.Definition
 	r.When = func(w *model.World) bool { t, ok := w.Transfers.Get(definition, id); return !ok || !t.Active() }
-	r.Last = func(tx *model.Tx) ([]v1.ApiCallRc, error) {
+	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) {
 		if t, ok := tx.Transfers.Get(definition, id); ok && t.Problem != "" {
-			return nil, apierror.New(v1.FailUnknownError, "Not all backups were deleted.").Because("%s", t.Problem).Fix("Mend the cause and repeat the command.").Ref("Remote", t.Remote)
+			return nil, apierror.New(v1.FailUnknownError, "Not all backups were deleted.").Because("%s", t.Problem).Fix("Fix the cause and repeat the command.").Ref("Remote", t.Remote)
 		}
 		return nil, nil
 	}
 	return append(out, v1.ApiCallRc{RetCode: v1.Deleted, Message: "Successfully deleted " + text + "."}), nil
 }
 
-// drop orders the deletion of backups, and of objects by their names.
-func drop(tx *model.Tx, rem string, picked []*backupmanifest.Backup, others []string, keepSnapshots bool) *model.Transfer {
+// startDelete adds a transfer that deletes backups and other objects by key.
+func startDelete(tx *model.Tx, rem string, picked []*backupmanifest.Backup, others []string, keepSnapshots bool) *model.Transfer {
 	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDelete, Remote: rem, Phase: model.TransferRunning, Requested: tx.Now, Started: &tx.Now, Objects: others}
-	for _, b := range slices.Backward(picked) { // those that rest on others go first
+	for _, b := range slices.Backward(picked) { // delete incrementals before their bases
 		t.Definition = b.Resource
 		t.Objects = append(append(t.Objects, b.Name.ManifestKey()), b.OwnObjects()...)
-		forget(tx, rem, b, keepSnapshots)
+		forgetBackup(tx, rem, b, keepSnapshots)
 	}
 	tx.PutTransfer(t)
 	return t
 }
 
-// selected are the backups that the query means, and objects that are named themselves.
-func selected(w *model.World, r *routes.Request) (picked []*backupmanifest.Backup, others []string, err error) {
+// selectForDelete returns the backups that match the query, and the other objects that it names by key.
+func selectForDelete(w *model.World, r *routes.Request) (picked []*backupmanifest.Backup, others []string, err error) {
 	q := func(key string) string { return r.Query.Get(key) }
 	if key := q("s3key_force"); key != "" {
-		if !slices.Contains(r.Catalogue.Others, key) {
+		if !slices.Contains(r.Catalog.Others, key) {
 			return nil, nil, nil
 		}
 		return nil, []string{key}, nil
 	}
-	before, err := moment(q("timestamp"))
+	before, err := parseTime(q("timestamp"))
 	if err != nil {
 		return nil, nil, err
 	}
 	id, prefix, key := q("id"), q("id_prefix"), q("s3key")
 	filter := !before.IsZero() || q("resource_name") != "" || q("node_name") != ""
-	if id+prefix+key == "" && !filter && !r.Bool("all", false) && !r.Bool("all_local_cluster", false) {
-		return nil, nil, apierror.New(v1.FailInvalidRequest, "The request does not say which backups are to be deleted.").
-			Because("it has neither an id nor a filter").Fix("Name a backup, or use 'backup delete all'.")
+	selectsAll := r.Bool("all", false) || r.Bool("all_local_cluster", false)
+	if id+prefix+key == "" && !filter && !selectsAll {
+		return nil, nil, apierror.New(v1.FailInvalidRequest, "The request does not specify which backups to delete.").
+			Because("it has neither an ID nor a filter").Fix("Specify a backup, or use 'backup delete all'.")
 	}
-	for i := range r.Catalogue.Backups {
-		b := &r.Catalogue.Backups[i]
+	for i := range r.Catalog.Backups {
+		b := &r.Catalog.Backups[i]
 		switch {
 		case id != "" && b.ID() != backupmanifest.IDOf(id), prefix != "" && !strings.HasPrefix(b.ID(), prefix),
 			key != "" && b.Name.ManifestKey() != key && !slices.Contains(b.Objects(), key),
@@ -107,7 +109,7 @@ func selected(w *model.World, r *routes.Request) (picked []*backupmanifest.Backu
 	return picked, nil, nil
 }
 
-func moment(s string) (time.Time, error) {
+func parseTime(s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
@@ -116,15 +118,16 @@ func moment(s string) (time.Time, error) {
 			return at, nil
 		}
 	}
-	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is no time.", s).Because("query parameter 'timestamp' cannot be read").Fix("Write it like 20261224_180000, in UTC.")
+	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is not a valid time.", s).Because("cannot parse query parameter 'timestamp'").Fix("Use the format 20261224_180000, in UTC.")
 }
 
-// closed makes sure that nothing is left that rests on a deleted backup: those go as well, or
-// what they rest on stays. A backup that was named itself is refused then.
-func closed(r *routes.Request, picked []*backupmanifest.Backup) ([]*backupmanifest.Backup, []v1.ApiCallRc, error) {
+// resolveDependents ensures that no remaining backup is an incremental of a deleted backup. With cascading,
+// the incrementals are deleted as well; otherwise their base is kept, which is an error if the request named
+// it explicitly.
+func resolveDependents(r *routes.Request, picked []*backupmanifest.Backup) ([]*backupmanifest.Backup, []v1.ApiCallRc, error) {
 	if r.Bool("cascading", false) {
 		for i := 0; i < len(picked); i++ {
-			for _, b := range r.Catalogue.Incrementals(picked[i]) {
+			for _, b := range r.Catalog.Incrementals(picked[i]) {
 				if !slices.Contains(picked, b) {
 					picked = append(picked, b)
 				}
@@ -135,27 +138,28 @@ func closed(r *routes.Request, picked []*backupmanifest.Backup) ([]*backupmanife
 	}
 	var out []v1.ApiCallRc
 	for i := len(picked) - 1; i >= 0; i-- {
-		resting := r.Catalogue.SurvivingDependent(picked[i], picked)
-		if resting == nil {
+		dependent := r.Catalog.SurvivingDependent(picked[i], picked)
+		if dependent == nil {
 			continue
 		}
-		message, why := fmt.Sprintf("Backup '%s' is not deleted.", picked[i].ID()), "backup '"+resting.ID()+"' rests on it"
+		message, cause := fmt.Sprintf("Cannot delete backup '%s'.", picked[i].ID()), "backup '"+dependent.ID()+"' is an incremental of it"
 		if r.Query.Get("id")+r.Query.Get("s3key") != "" {
-			return nil, nil, apierror.New(v1.FailDependendBackup, "%s", message).Because("%s", why).Fix("Delete that one first, or both with --cascade.")
+			return nil, nil, apierror.New(v1.FailDependendBackup, "%s", message).Because("%s", cause).Fix("Delete the incremental backup first, or delete both with --cascade.")
 		}
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: message, Cause: why, Correction: "Delete both with --cascade."})
+		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: message, Cause: cause, Correction: "Delete both with --cascade."})
 		picked = slices.Delete(picked, i, i+1)
 	}
 	return picked, out, nil
 }
 
-// reading is a transfer that needs a backup now; nil for none.
-func reading(w *model.World, c *backupmanifest.Catalog, rem, id string) *model.Transfer {
+// transferUsing returns a transfer that currently needs a backup, or nil.
+func transferUsing(w *model.World, c *backupmanifest.Catalog, rem, id string) *model.Transfer {
 	for t := range w.Transfers.All {
-		if model.Key(t.Remote) != model.Key(rem) || t.Problem != "" || t.Backup != id && t.BaseBackup != id {
+		usesBackup := t.Backup == id || t.BaseBackup == id
+		if model.Key(t.Remote) != model.Key(rem) || t.Problem != "" || !usesBackup {
 			continue
 		}
-		// A backup that ended while the bucket was listed may be missing in the catalogue.
+		// A backup that finished while the bucket was being listed may be missing from the catalog.
 		_, listed := c.Find(t.Backup)
 		unlisted := !listed && t.Ended != nil && !t.Ended.Before(c.Listed)
 		if t.Active() || unlisted {
@@ -165,19 +169,24 @@ func reading(w *model.World, c *backupmanifest.Catalog, rem, id string) *model.T
 	return nil
 }
 
-// forget has no later backup rest on one that goes, and deletes its snapshot in this cluster.
-func forget(tx *model.Tx, rem string, b *backupmanifest.Backup, keepSnapshot bool) {
-	for _, t := range all(tx.World) {
-		madeOrRestored := t.Kind == model.TransferBackup || t.Kind == model.TransferRestore
-		if madeOrRestored && !t.Active() && t.Backup == b.ID() && model.Key(t.Remote) == model.Key(rem) {
+// forgetBackup ensures that no later incremental uses a deleted backup as its base, and deletes the backup's
+// local snapshot.
+func forgetBackup(tx *model.Tx, rem string, b *backupmanifest.Backup, keepSnapshot bool) {
+	for _, t := range allTransfers(tx.World) {
+		isBackupOrRestore := t.Kind == model.TransferBackup || t.Kind == model.TransferRestore
+		sameBackup := t.Backup == b.ID() && model.Key(t.Remote) == model.Key(rem)
+		if isBackupOrRestore && !t.Active() && sameBackup {
 			tx.DeleteTransfer(t)
 		}
 	}
 	s, ok := tx.Snapshots.Get(b.Resource, b.SnapshotName())
-	if !ok || keepSnapshot || s.UUID != b.Manifest.SnapshotUUID || s.Deleting != nil || snapshotting.TransferUsing(tx.World, s) != nil {
+	if !ok || keepSnapshot || s.UUID != b.Manifest.SnapshotUUID {
 		return
 	}
-	if _, copying := copied(tx.World, s); !copying {
+	if s.Deleting != nil || snapshotting.TransferUsing(tx.World, s) != nil {
+		return
+	}
+	if _, copying := restoringReplica(tx.World, s); !copying {
 		snapshotting.Abort(tx, s)
 	}
 }

@@ -21,42 +21,42 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// restore defines a resource with the snapshot of a backup, and has a node fetch it.
+// restore selects a backup on an S3 remote and starts restoring it.
 func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.BackupRestore)
-	rem, err := bucket(tx.World, r)
+	rem, err := findS3Remote(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
-	b, err := chosenToRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
+	b, err := selectForRestore(r, in.LastBackup, in.SrcRscName, in.SrcSnapName)
 	if err != nil {
 		return nil, err
 	}
-	if why := r.Catalogue.RestoreProblem(b); why != "" {
-		return nil, broken(rem.Name, b, why)
+	if reason := r.Catalog.RestoreProblem(b); reason != "" {
+		return nil, notRestorableError(rem.Name, b, reason)
 	}
 	if err := checkRenamed(b, in.StorPoolMap); err != nil {
 		return nil, err
 	}
-	out, err := fetch(tx, in, b, &model.Transfer{ID: tx.NewUUID(), Remote: rem.Name})
+	out, err := startDownload(tx, in, b, &model.Transfer{ID: tx.NewUUID(), Remote: rem.Name})
 	if err != nil {
 		return nil, err
 	}
-	if in.LastBackup == "" && slices.ContainsFunc(r.Catalogue.ForResource(b.Resource, ""), func(o *backupmanifest.Backup) bool { return o.Manifest.Cluster != b.Manifest.Cluster }) {
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The newest backup is of cluster '" + b.Manifest.Cluster + "'.",
-			Cause: "Several clusters back up a resource '" + b.Resource + "' to this bucket.", Correction: "To restore a backup of a different cluster, choose it with --id."})
+	if in.LastBackup == "" && slices.ContainsFunc(r.Catalog.ForResource(b.Resource, ""), func(o *backupmanifest.Backup) bool { return o.Manifest.Cluster != b.Manifest.Cluster }) {
+		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The newest backup is from cluster '" + b.Manifest.Cluster + "'.",
+			Cause: "Several clusters back up a resource named '" + b.Resource + "' to this bucket.", Correction: "To restore a backup from a different cluster, select it with --id."})
 	}
 	return out, nil
 }
 
-// fetch defines a resource with the snapshot of a backup, and has a node fetch it. t says where
-// from.
-func fetch(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *model.Transfer) ([]v1.ApiCallRc, error) {
+// startDownload creates a resource definition with an incoming snapshot for a backup and makes a node
+// download it. The transfer t specifies the source.
+func startDownload(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *model.Transfer) ([]v1.ApiCallRc, error) {
 	node, err := onlineNode(tx.World, in.NodeName)
 	if err != nil {
 		return nil, err
 	}
-	d, made, err := destination(tx, in, b)
+	d, created, err := targetDefinition(tx, in, b)
 	if err != nil {
 		return nil, err
 	}
@@ -65,20 +65,20 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *mode
 		s.Taken = new(time.UnixMilli(at).UTC())
 	}
 	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Manifest.SnapshotUUID {
-		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // to a node of the same resource
+		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // shipped to another node of the same resource
 	}
 	if t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0; t.Replace {
-		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the snapshot that the backup was made of may still be there
+		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the backup's source snapshot may still exist
 	}
-	if _, taken := tx.Snapshots.Get(d.Name, s.Name); taken {
+	if _, exists := tx.Snapshots.Get(d.Name, s.Name); exists {
 		return nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, s.Name)).
 			Fix("Restore into another resource, or delete that snapshot.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
-	if err := contents(tx, s, b, node, in); err != nil {
+	if err := populateSnapshot(tx, s, b, node, in); err != nil {
 		return nil, err
 	}
 	if t.Replace {
-		if err := replaceable(tx, d, s); err != nil {
+		if err := checkReplaceable(tx, d, s); err != nil {
 			return nil, err
 		}
 	}
@@ -86,31 +86,31 @@ func fetch(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *mode
 	snapshotting.AddIncoming(tx, s)
 	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = model.TransferRestore, d.Name, s.Name, s.UUID, true
 	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Requested, t.Started = b.ID(), node.Name, in.DownloadOnly, model.TransferRunning, tx.Now, &tx.Now
-	if made {
+	if created {
 		t.CreatedDefinition = d.UUID
 	}
 	tx.PutTransfer(t)
-	out := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Restoring backup '%s' into resource '%s' on node '%s' began.", b.ID(), d.Name, node.Name),
-		Details: "See 'resource list -r " + d.Name + "'; 'backup list " + t.Remote + "' shows how far it is, and why if it fails.",
+	out := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Restore of backup '%s' into resource '%s' on node '%s' started.", b.ID(), d.Name, node.Name),
+		Details: "See 'resource list -r " + d.Name + "'; 'backup list " + t.Remote + "' shows the progress and any error.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": t.Remote, "Node": node.Name}}}
 	if t.Replace {
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The data of resource '" + d.Name + "' is replaced once the backup has arrived, unless the resource is in use then.",
-			Correction: "Until then 'backup abort " + t.Remote + " " + d.Name + "' leaves it as it is."})
+		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The data of resource '" + d.Name + "' will be replaced once the backup has been downloaded, unless the resource is in use at that time.",
+			Correction: "Until then, 'backup abort " + t.Remote + " " + d.Name + "' leaves it unchanged."})
 	}
 	if in.DownloadOnly {
-		out = append(out, v1.ApiCallRc{RetCode: v1.WarnBackupDownloadOnlyOnly, Message: "Only the snapshot is fetched; no resource is made of it.",
-			Correction: "Use 'snapshot resource restore' when it is there."})
+		out = append(out, v1.ApiCallRc{RetCode: v1.WarnBackupDownloadOnlyOnly, Message: "Only the snapshot is downloaded; no resource is created from it.",
+			Correction: "Use 'snapshot resource restore' after the download has finished."})
 	}
 	return out, nil
 }
 
-// warnGroup warns if a restore cannot follow the resource group that the request names.
+// warnGroup warns if a restore cannot use the resource group that the request specifies.
 func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group string) {
 	if group == "" {
 		return
 	}
 	if model.Key(group) != model.Key(d.Group) {
-		tx.Note(routes.NoEffect("dst_rsc_grp", "resource '"+d.Name+"' exists and stays in resource group '"+d.Group+"'",
+		tx.Note(routes.NoEffect("dst_rsc_grp", "resource '"+d.Name+"' already exists and remains in resource group '"+d.Group+"'",
 			"Move it with 'resource-definition modify "+d.Name+" --resource-group "+group+"'."))
 		return
 	}
@@ -125,35 +125,36 @@ func onlineNode(w *model.World, n string) (*model.Node, error) {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 	}
 	if !w.Online(node.Name) {
-		return nil, apierror.New(v1.FailNotConnected, "Nothing can be restored on node '%s'.", node.Name).Because("it is not online: %s", describe.OfflineReason(w, node.Name)).
-			Fix("Bring its satellite back, or choose another node.").Ref("Node", node.Name)
+		return nil, apierror.New(v1.FailNotConnected, "Cannot restore on node '%s'.", node.Name).Because("it is not online: %s", describe.OfflineReason(w, node.Name)).
+			Fix("Bring its satellite online, or choose another node.").Ref("Node", node.Name)
 	}
 	return node, nil
 }
 
-// destination is the resource definition that a backup goes into: a new or empty definition, a
-// definition that takes its snapshot only, or a definition whose data is to be replaced.
-func destination(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup) (d *model.Definition, made bool, err error) {
+// targetDefinition returns the resource definition into which a backup is restored: a new or empty
+// definition, a definition that only receives the snapshot, or a definition whose data will be replaced.
+func targetDefinition(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup) (d *model.Definition, created bool, err error) {
 	if old, ok := tx.Definitions.Get(in.TargetRscName); ok && old.Deleting == nil {
-		if in.DownloadOnly || in.ForceRestore || len(old.Volumes) == 0 && len(slices.Collect(tx.Resources.Under(old.Name))) == 0 {
+		empty := len(old.Volumes) == 0 && !hasReplicas(tx.World, old.Name)
+		if in.DownloadOnly || in.ForceRestore || empty {
 			return old, false, nil
 		}
 		return nil, false, apierror.New(v1.FailExistsResourceDefinition, "Resource definition '%s' already exists.", old.Name).
-			Because("a backup is restored into a resource of its own, so that nothing is overwritten").
-			Fix("Use another name; or replace its data with --force-restore.").Ref("RscDfn", old.Name)
+			Because("a backup is restored into a new resource so that nothing is overwritten").
+			Fix("Use another name, or replace its data with --force-restore.").Ref("RscDfn", old.Name)
 	}
 	props := b.Manifest.Definition.Props
 	if len(props) == 0 {
 		props = b.Manifest.Definition.LegacyProps
 	}
-	nd := definition.Spec{Name: in.TargetRscName, Group: in.DstRscGrp, Props: fitting(prop.ResourceDefinition, props), Stack: b.Manifest.Stack()}
-	d, _, err = definition.Create(tx, nd)
+	spec := definition.Spec{Name: in.TargetRscName, Group: in.DstRscGrp, Props: restorableProps(prop.ResourceDefinition, props), Stack: b.Manifest.Stack()}
+	d, _, err = definition.Create(tx, spec)
 	return d, true, err
 }
 
-// contents describes the volumes of the snapshot, and where the node keeps them.
-func contents(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backup, node *model.Node, in *v1.BackupRestore) error {
-	if err := plausible(b); err != nil {
+// populateSnapshot adds the volumes of a backup to a snapshot and assigns them to storage pools on a node.
+func populateSnapshot(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backup, node *model.Node, in *v1.BackupRestore) error {
+	if err := validateManifest(b); err != nil {
 		return err
 	}
 	n := model.SnapshotNode{Node: node.Name, UUID: tx.NewUUID(), Stack: b.Manifest.Stack(), Incoming: true}
@@ -166,9 +167,9 @@ func contents(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backu
 	}
 	need := map[string]int64{}
 	for _, nr := range b.Numbers() {
-		vd := b.Manifest.Definition.Volumes[volumeOf(nr)]
+		vd := b.Manifest.Definition.Volumes[volumeKey(nr)]
 		storage, _ := b.Manifest.Storage(nr)
-		pool, err := target(tx.World, node.Name, storage.Pool.Name, in.StorPoolMap)
+		pool, err := targetPool(tx.World, node.Name, storage.Pool.Name, in.StorPoolMap)
 		if err != nil {
 			return err
 		}
@@ -178,32 +179,32 @@ func contents(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backu
 			props = vd.LegacyProps
 		}
 		s.Volumes = append(s.Volumes, model.SnapshotVolume{Number: nr, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB, Gross: vd.Flags&backupmanifest.FlagGross != 0,
-			Encrypted: vd.Flags&backupmanifest.FlagEncrypted != 0, Props: fitting(prop.VolumeDefinition, props)})
+			Encrypted: vd.Flags&backupmanifest.FlagEncrypted != 0, Props: restorableProps(prop.VolumeDefinition, props)})
 		dev := model.SnapshotDevice{Number: nr, UUID: tx.NewUUID(), Pool: pool.Name}
 		if b.Manifest.Holdfast != nil {
-			dev.Source = b.Manifest.Holdfast.Sources[volumeOf(nr)]
+			dev.Source = b.Manifest.Holdfast.Sources[volumeKey(nr)]
 		}
-		if dev.Key, err = keys.own(tx, b.Manifest.Password(nr)); err != nil {
+		if dev.Key, err = keys.reencrypt(tx, b.Manifest.Password(nr)); err != nil {
 			return err
 		}
 		n.Devices = append(n.Devices, dev)
 	}
 	s.Nodes = []model.SnapshotNode{n}
-	return enough(tx.World, node.Name, need)
+	return checkSpace(tx.World, node.Name, need)
 }
 
-// enough refuses what does not fit into the pools.
-func enough(w *model.World, node string, need map[string]int64) error {
+// checkSpace returns an error if a storage pool has less free space than is needed.
+func checkSpace(w *model.World, node string, need map[string]int64) error {
 	for _, pool := range slices.Sorted(maps.Keys(need)) {
 		if st, ok := w.PoolStatus.Get(node, pool); ok && st.FreeKiB < need[pool] {
 			return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' is too small for the backup.", pool, node).
-				Because("%d KiB are free, and %d KiB are needed", st.FreeKiB, need[pool]).Fix("Choose another pool with --storpool-rename, or another node.").Ref("Node", node).Ref("StorPoolDfn", pool)
+				Because("%d KiB are free, but %d KiB are needed", st.FreeKiB, need[pool]).Fix("Choose another pool with --storpool-rename, or another node.").Ref("Node", node).Ref("StorPoolDfn", pool)
 		}
 	}
 	return nil
 }
 
-// checkRenamed refuses new names for storage pools that the backup was not made from.
+// checkRenamed rejects renames of storage pools that the backup does not use.
 func checkRenamed(b *backupmanifest.Backup, renamed map[string]string) error {
 	pools := map[string]string{}
 	for _, nr := range b.Numbers() {
@@ -233,11 +234,11 @@ func poolMap(renamed map[string]string, others string) map[string]string {
 	return out
 }
 
-// target is the pool of a node for volumes that were in a pool of some name.
-func target(w *model.World, node, origin string, renamed map[string]string) (*model.Pool, error) {
+// targetPool returns the storage pool on a node for volumes that were backed up from the pool named origin.
+func targetPool(w *model.World, node, origin string, renamed map[string]string) (*model.Pool, error) {
 	name := origin
-	if all := renamed["*"]; all != "" {
-		name = all
+	if fallback := renamed["*"]; fallback != "" {
+		name = fallback
 	}
 	for from, to := range renamed {
 		if model.Key(from) == model.Key(origin) {
@@ -248,10 +249,10 @@ func target(w *model.World, node, origin string, renamed map[string]string) (*mo
 	if ok && capability.Of(p.Kind).Has(capability.Shippable) {
 		return p, nil
 	}
-	why := "it does not exist there"
+	reason := "it does not exist on that node"
 	if ok {
-		why = "its kind is " + string(p.Kind)
+		reason = "its kind is " + string(p.Kind)
 	}
-	return nil, apierror.New(v1.FailNotFoundStoragePool, "The backup cannot be restored into storage pool '%s' on node '%s'.", name, node).Because("%s", why).
+	return nil, apierror.New(v1.FailNotFoundStoragePool, "The backup cannot be restored into storage pool '%s' on node '%s'.", name, node).Because("%s", reason).
 		Fix("Choose a pool of kind %s with --storpool-rename %s=POOL; see 'storage-pool list -n %s'.", capability.Names(capability.Shippable|capability.Thin), origin, node).Ref("Node", node).Ref("StorPoolDfn", name)
 }

@@ -1,5 +1,5 @@
-// Package connection is the API of node connections and resource connections:
-// properties of pairs, whose order does not matter.
+// Package connection implements the endpoints for node connections and resource connections. A connection
+// holds the properties of an unordered pair of nodes.
 package connection
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Routes lists the calls of the objects.
+// Routes returns the connection endpoints.
 func Routes() []routes.Route {
 	const path = "/resource-definitions/{resource}/resource-connections"
 	return append([]routes.Route{
@@ -28,28 +28,28 @@ func Routes() []routes.Route {
 	}, proxyRoutes()...)
 }
 
-// pair finds two different nodes and puts them in order.
-func pair(w *model.World, one, other string) (a, b string, err error) {
-	na, err := node.Find(w, one)
+// sortedPair looks up two different nodes and returns their names in canonical order.
+func sortedPair(w *model.World, first, second string) (a, b string, err error) {
+	na, err := node.Find(w, first)
 	if err != nil {
 		return "", "", err
 	}
-	nb, err := node.Find(w, other)
+	nb, err := node.Find(w, second)
 	if err != nil {
 		return "", "", err
 	}
 	switch {
 	case na == nb:
 		return "", "", apierror.New(v1.FailInvalidRequest, "A connection needs two different nodes.").
-			Because("both are '%s'", na.Name).Fix("Name another node.")
+			Because("both nodes are '%s'", na.Name).Fix("Specify a different node.")
 	case model.Key(na.Name) > model.Key(nb.Name):
 		na, nb = nb, na
 	}
 	return na.Name, nb.Name, nil
 }
 
-// listNodes answers the pairs that have properties; of two nodes that are both named it
-// answers the pair in any case.
+// listNodes returns the node pairs that have properties. If the request names both nodes, it returns that
+// pair even without properties.
 func listNodes(w *model.World, r *routes.Request) (any, error) {
 	if r.Query.Get("node_a") != "" && r.Query.Get("node_b") != "" {
 		return namedPair(w, r)
@@ -63,7 +63,9 @@ func listNodes(w *model.World, r *routes.Request) (any, error) {
 	}
 	out := []v1.NodeConnection{}
 	for c := range w.NodeConns.All {
-		if a.Has(c.A) && b.Has(c.B) || a.Has(c.B) && b.Has(c.A) {
+		forward := a.Has(c.A) && b.Has(c.B)
+		reverse := a.Has(c.B) && b.Has(c.A)
+		if forward || reverse {
 			out = append(out, v1.NodeConnection{NodeA: c.A, NodeB: c.B, Props: render.Props(c.Props)})
 		}
 	}
@@ -71,7 +73,7 @@ func listNodes(w *model.World, r *routes.Request) (any, error) {
 }
 
 func namedPair(w *model.World, r *routes.Request) (any, error) {
-	a, b, err := pair(w, r.Query.Get("node_a"), r.Query.Get("node_b"))
+	a, b, err := sortedPair(w, r.Query.Get("node_a"), r.Query.Get("node_b"))
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +86,7 @@ func namedPair(w *model.World, r *routes.Request) (any, error) {
 
 func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.NodeConnectionModify)
-	a, b, err := pair(tx.World, r.Param("node_a"), r.Param("node_b"))
+	a, b, err := sortedPair(tx.World, r.Param("node_a"), r.Param("node_b"))
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +113,7 @@ func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append([]v1.ApiCallRc{done}, msgs...), nil
 }
 
-func definition(w *model.World, r *routes.Request) (*model.Definition, error) {
+func findDefinition(w *model.World, r *routes.Request) (*model.Definition, error) {
 	n := r.Param("resource")
 	if d, ok := w.Definitions.Get(n); ok {
 		return d, nil
@@ -119,7 +121,7 @@ func definition(w *model.World, r *routes.Request) (*model.Definition, error) {
 	return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(n), "RscDfn", n)
 }
 
-func showResource(c *model.ResourceConnection) v1.ResourceConnection {
+func renderResourceConn(c *model.ResourceConnection) v1.ResourceConnection {
 	out := v1.ResourceConnection{NodeA: c.A, NodeB: c.B, Props: render.Props(c.Props)}
 	if c.Proxy {
 		out.Flags = []string{"LOCAL_DRBD_PROXY"}
@@ -127,9 +129,9 @@ func showResource(c *model.ResourceConnection) v1.ResourceConnection {
 	return out
 }
 
-// listResources answers every pair of replicas, with or without properties.
+// listResources returns every pair of replicas, with or without properties.
 func listResources(w *model.World, r *routes.Request) (any, error) {
-	d, err := definition(w, r)
+	d, err := findDefinition(w, r)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +143,7 @@ func listResources(w *model.World, r *routes.Request) (any, error) {
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
 			if c, ok := w.ResourceConns.Get(d.Name, a, b); ok {
-				out = append(out, showResource(c))
+				out = append(out, renderResourceConn(c))
 				continue
 			}
 			out = append(out, v1.ResourceConnection{NodeA: a, NodeB: b})
@@ -150,29 +152,30 @@ func listResources(w *model.World, r *routes.Request) (any, error) {
 	return out, nil
 }
 
-// getResources answers one object, whatever the API's document says: the clients
-// read one.
+// getResources returns a single object, contrary to the API specification, because that is what clients
+// expect.
 func getResources(w *model.World, r *routes.Request) (any, error) {
-	d, err := definition(w, r)
+	d, err := findDefinition(w, r)
 	if err != nil {
 		return nil, err
 	}
-	a, b, err := pair(w, r.Param("node_a"), r.Param("node_b"))
+	a, b, err := sortedPair(w, r.Param("node_a"), r.Param("node_b"))
 	if err != nil {
 		return nil, err
 	}
 	if c, ok := w.ResourceConns.Get(d.Name, a, b); ok {
-		return showResource(c), nil
+		return renderResourceConn(c), nil
 	}
 	return v1.ResourceConnection{NodeA: a, NodeB: b}, nil
 }
 
-// replicas finds a definition and two nodes that have a replica of it.
-func replicas(w *model.World, r *routes.Request) (d *model.Definition, a, b string, err error) {
-	if d, err = definition(w, r); err != nil {
+// findReplicaPair returns the resource definition and the two nodes in a request. Both nodes must have a
+// replica.
+func findReplicaPair(w *model.World, r *routes.Request) (d *model.Definition, a, b string, err error) {
+	if d, err = findDefinition(w, r); err != nil {
 		return nil, "", "", err
 	}
-	if a, b, err = pair(w, r.Param("node_a"), r.Param("node_b")); err != nil {
+	if a, b, err = sortedPair(w, r.Param("node_a"), r.Param("node_b")); err != nil {
 		return nil, "", "", err
 	}
 	for _, n := range []string{a, b} {
@@ -185,7 +188,7 @@ func replicas(w *model.World, r *routes.Request) (d *model.Definition, a, b stri
 
 func modifyResources(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.ResourceConnectionModify)
-	d, a, b, err := replicas(tx.World, r)
+	d, a, b, err := findReplicaPair(tx.World, r)
 	if err != nil {
 		return nil, err
 	}

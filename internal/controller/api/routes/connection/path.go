@@ -12,19 +12,19 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkPaths sees that new paths, properties Paths/NAME/NODE = INTERFACE, lead from one
-// of the two nodes over an interface that it has: others would be without effect.
+// checkPaths validates new path properties of the form Paths/NAME/NODE=INTERFACE. NODE must be one of the two
+// nodes and must have the interface; otherwise the path would have no effect.
 func checkPaths(w *model.World, a, b string, override map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(override)) {
-		words := strings.Split(strings.TrimPrefix(key, "/"), "/")
-		if len(words) != 3 || words[0] != "Paths" {
+		parts := strings.Split(strings.TrimPrefix(key, "/"), "/")
+		if len(parts) != 3 || parts[0] != "Paths" {
 			continue
 		}
-		end, nic := words[2], override[key]
+		end, nic := parts[2], override[key]
 		if model.Key(end) != model.Key(a) && model.Key(end) != model.Key(b) {
-			return apierror.New(v1.FailInvalidProp, "Path '%s' does not belong to this connection.", words[1]).
+			return apierror.New(v1.FailInvalidProp, "Path '%s' does not belong to this connection.", parts[1]).
 				Because("property '%s' names node '%s', but the connection is between '%s' and '%s'", key, end, a, b).
-				Fix("Use Paths/%s/%s and Paths/%s/%s.", words[1], a, words[1], b)
+				Fix("Use Paths/%s/%s and Paths/%s/%s.", parts[1], a, parts[1], b)
 		}
 		n, ok := w.Nodes.Get(end)
 		if ok && !slices.ContainsFunc(n.Interfaces, func(i model.NetInterface) bool { return model.Key(i.Name) == model.Key(nic) }) {

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	keyCompression   = "DrbdProxy/CompressionType"
-	compressionSpace = "DrbdOptions/ProxyCompression/"
-	noCompression    = "none"
+	keyCompression       = "DrbdProxy/CompressionType"
+	compressionNamespace = "DrbdOptions/ProxyCompression/"
+	noCompression        = "none"
 )
 
 func proxyRoutes() []routes.Route {
@@ -30,11 +30,11 @@ func proxyRoutes() []routes.Route {
 	}
 }
 
-// modifyProxy changes the settings of the proxies of a resource. Another compression
-// takes the settings of the one before it away.
+// modifyProxy changes the DRBD Proxy settings of a resource. Setting a compression type removes the previous
+// compression settings.
 func modifyProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.DrbdProxyModify)
-	d, err := replicated(tx.World, r)
+	d, err := findReplicated(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func modifyProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, f
 	}
 	if in.CompressionType != "" {
-		more, next, err := compression(props, in)
+		more, next, err := setCompression(props, in)
 		if err != nil {
 			return nil, err
 		}
@@ -59,18 +59,18 @@ func modifyProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append(out, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name)), nil
 }
 
-func compression(props map[string]string, in *v1.DrbdProxyModify) ([]prop.Change, map[string]string, error) {
-	class := map[string]prop.Class{noCompression: prop.DRBDProxyLZ4, "lz4": prop.DRBDProxyLZ4, "lzma": prop.DRBDProxyLZMA,
+func setCompression(props map[string]string, in *v1.DrbdProxyModify) ([]prop.Change, map[string]string, error) {
+	classes := map[string]prop.Class{noCompression: prop.DRBDProxyLZ4, "lz4": prop.DRBDProxyLZ4, "lzma": prop.DRBDProxyLZMA,
 		"zlib": prop.DRBDProxyZlib, "zstd": prop.DRBDProxyZstd}
 	kind := strings.ToLower(in.CompressionType)
-	of, ok := class[kind]
+	propClass, ok := classes[kind]
 	if !ok {
-		return nil, nil, apierror.New(v1.FailInvalidDRBDProxyCompressionType, "'%s' is no compression of DRBD Proxy.", in.CompressionType).
-			Because("field compression_type has an unknown word").Fix("Use none, zlib, lzma, lz4 or zstd.")
+		return nil, nil, apierror.New(v1.FailInvalidDRBDProxyCompressionType, "'%s' is not a DRBD Proxy compression type.", in.CompressionType).
+			Because("field compression_type has an unknown value").Fix("Use none, zlib, lzma, lz4 or zstd.")
 	}
 	clean := maps.Clone(props)
-	maps.DeleteFunc(clean, func(k, _ string) bool { return k == keyCompression || strings.HasPrefix(k, compressionSpace) })
-	next, changes, f := prop.Modify(of, clean, in.CompressionProps, nil, nil)
+	maps.DeleteFunc(clean, func(k, _ string) bool { return k == keyCompression || strings.HasPrefix(k, compressionNamespace) })
+	next, changes, f := prop.Modify(propClass, clean, in.CompressionProps, nil, nil)
 	if f != nil {
 		return nil, nil, f
 	}
@@ -81,23 +81,27 @@ func compression(props map[string]string, in *v1.DrbdProxyModify) ([]prop.Change
 }
 
 func enableProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	if in, ok := r.Body.(*v1.DrbdProxyEnable); ok && (in.Port != 0 || in.PortSrc != 0 || in.PortTarget != 0) {
+	if in, ok := r.Body.(*v1.DrbdProxyEnable); ok && hasPort(in) {
 		return nil, apierror.New(v1.FailInvalidRequest, "A port cannot be chosen for DRBD Proxy.").
 			Because("the proxies listen on the DRBD port that the resource has on each node").
-			Fix("Leave the port away, or choose the resource's DRBD port.")
+			Fix("Omit the port, or change the resource's DRBD port.")
 	}
 	return setProxy(tx, r, true)
+}
+
+func hasPort(in *v1.DrbdProxyEnable) bool {
+	return in.Port != 0 || in.PortSrc != 0 || in.PortTarget != 0
 }
 
 func disableProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return setProxy(tx, r, false)
 }
 
-func setProxy(tx *model.Tx, r *routes.Request, on bool) ([]v1.ApiCallRc, error) {
-	if _, err := replicated(tx.World, r); err != nil {
+func setProxy(tx *model.Tx, r *routes.Request, enabled bool) ([]v1.ApiCallRc, error) {
+	if _, err := findReplicated(tx.World, r); err != nil {
 		return nil, err
 	}
-	d, a, b, err := replicas(tx.World, r)
+	d, a, b, err := findReplicaPair(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
@@ -105,16 +109,16 @@ func setProxy(tx *model.Tx, r *routes.Request, on bool) ([]v1.ApiCallRc, error) 
 	if c, ok := tx.ResourceConns.Get(d.Name, a, b); ok {
 		next = *c
 	}
-	next.Proxy = on
+	next.Proxy = enabled
 	putResourceConn(tx, &next)
 	verb := "enabled"
-	if !on {
+	if !enabled {
 		verb = "disabled"
 	}
 	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "DRBD Proxy between nodes '" + a + "' and '" + b + "' of '" + d.Name + "' " + verb + "."}}, nil
 }
 
-// putResourceConn keeps a connection as long as it says something.
+// putResourceConn stores a connection, or deletes it if it has no settings.
 func putResourceConn(tx *model.Tx, c *model.ResourceConnection) {
 	if len(c.Props) == 0 && !c.Proxy {
 		tx.DeleteResourceConn(c.Definition, c.A, c.B)
@@ -123,16 +127,16 @@ func putResourceConn(tx *model.Tx, c *model.ResourceConnection) {
 	tx.PutResourceConn(c)
 }
 
-// replicated finds the definition, which needs DRBD.
-func replicated(w *model.World, r *routes.Request) (*model.Definition, error) {
-	d, err := definition(w, r)
+// findReplicated returns the resource definition in a request, which must use DRBD.
+func findReplicated(w *model.World, r *routes.Request) (*model.Definition, error) {
+	d, err := findDefinition(w, r)
 	if err != nil {
 		return nil, err
 	}
-	// The stack is not known before there is a replica, unless it was asked for.
+	// Unless it was specified explicitly, the layer stack is unknown until the first replica exists.
 	if len(d.Stack) > 0 && !model.HasLayer(d.Stack, v1.LayerTypeDrbd) {
 		return nil, apierror.New(v1.FailInvalidRequest, "Resource definition '%s' has no DRBD layer.", d.Name).
-			Because("DRBD Proxy carries the traffic of DRBD").Fix("Name a replicated resource; 'resource-definition list' shows the layers.")
+			Because("DRBD Proxy carries only DRBD traffic").Fix("Specify a replicated resource; 'resource-definition list' shows the layers.")
 	}
 	return d, nil
 }

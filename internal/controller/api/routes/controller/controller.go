@@ -1,4 +1,4 @@
-// Package controller is the API of the controller's own properties.
+// Package controller implements the endpoints for controller properties.
 package controller
 
 import (
@@ -11,14 +11,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Routes lists the calls of the object.
+// Routes returns the controller property endpoints.
 func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: "/controller/properties", Read: list},
 		{Method: "POST", Path: "/controller/properties", Success: 201, Mask: v1.MaskControllerConfig | v1.MaskModify, Body: routes.New[v1.ControllerPropsModify], Write: modify},
 		{Method: "DELETE", Path: "/controller/properties/{key...}", Mask: v1.MaskControllerConfig | v1.MaskDelete, Write: remove},
 		{Method: "GET", Path: "/controller/properties/info", Read: routes.Infos(prop.Controller)},
-		{Method: "GET", Path: "/controller/properties/info/all", Read: all},
+		{Method: "GET", Path: "/controller/properties/info/all", Read: allInfos},
 	}
 }
 
@@ -29,7 +29,7 @@ func list(w *model.World, _ *routes.Request) (any, error) {
 	return map[string]string{}, nil
 }
 
-func all(*model.World, *routes.Request) (any, error) {
+func allInfos(*model.World, *routes.Request) (any, error) {
 	out := map[string]map[string]v1.PropsInfo{}
 	for _, c := range prop.Classes() {
 		out[string(c)] = prop.Infos(c)

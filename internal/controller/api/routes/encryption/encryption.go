@@ -1,6 +1,6 @@
-// Package encryption is the API of the cluster's master passphrase.
+// Package encryption implements the endpoints for the cluster's master passphrase.
 //
-// Invariant: no answer, and no error, holds a passphrase.
+// Invariant: no response and no error contains a passphrase.
 package encryption
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Routes lists the calls of the object.
+// Routes returns the passphrase endpoints.
 func Routes() []routes.Route {
 	const path, mask = "/encryption/passphrase", v1.MaskControllerConfig
 	return []routes.Route{
@@ -39,48 +39,48 @@ func status(w *model.World, _ *routes.Request) (any, error) {
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.PassPhraseCreate)
 	if tx.Crypt() != nil {
-		return nil, apierror.New(v1.FailExistsCryptPassphrase, "The master passphrase is set already.").
-			Because("a cluster has one, and volumes may be encrypted with it").
+		return nil, apierror.New(v1.FailExistsCryptPassphrase, "The master passphrase is already set.").
+			Because("a cluster has only one master passphrase, and volumes may be encrypted with it").
 			Fix("Change it with 'encryption modify-passphrase', or enter it with 'encryption enter-passphrase'.")
 	}
 	if err := volumekey.CheckPassphrase("new_passphrase", in.NewPassphrase); err != nil {
 		return nil, err
 	}
-	if err := first(tx, in.NewPassphrase); err != nil {
+	if err := createMasterKey(tx, in.NewPassphrase); err != nil {
 		return nil, err
 	}
 	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "The master passphrase was set.",
-		Details: "Keep it safe: without it encrypted volumes cannot be opened after the controller was started anew."}}, nil
+		Details: "Keep it safe: without it, encrypted volumes cannot be opened after the controller restarts."}}, nil
 }
 
-func first(tx *model.Tx, passphrase string) error {
+func createMasterKey(tx *model.Tx, passphrase string) error {
 	k, rec, err := masterkey.New(passphrase, tx.Random)
 	if err != nil {
-		return apierror.New(v1.FailCryptInit, "The master key cannot be made.").Because("%v", err).Fix("Look at the controller's log.").Wrap(err)
+		return apierror.New(v1.FailCryptInit, "Cannot generate the master key.").Because("%v", err).Fix("Check the controller's log.").Wrap(err)
 	}
 	tx.SetCrypt(rec)
-	return takeOver(tx, k, passphrase)
+	return activateKey(tx, k, passphrase)
 }
 
-// takeOver has the cluster use the unlocked master key.
-func takeOver(tx *model.Tx, k masterkey.Key, passphrase string) error {
+// activateKey makes the cluster use the unlocked master key.
+func activateKey(tx *model.Tx, k masterkey.Key, passphrase string) error {
 	rec, err := k.WrapForLinstor(passphrase, tx.Random)
 	if err != nil {
-		return notWrapped(err)
+		return wrapError(err)
 	}
 	tx.Unlock(k, rec)
 	return nil
 }
 
-func notWrapped(err error) error {
-	return apierror.New(v1.FailCryptInit, "The master key cannot be encrypted anew.").Because("%v", err).Fix("Look at the controller's log.").Wrap(err)
+func wrapError(err error) error {
+	return apierror.New(v1.FailCryptInit, "Cannot re-encrypt the master key.").Because("%v", err).Fix("Check the controller's log.").Wrap(err)
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.PassPhraseCreate)
 	if tx.Crypt() == nil {
-		return nil, apierror.New(v1.FailExistsCryptPassphrase, "No master passphrase is set that could be changed.").
-			Because("none was created").Fix("Set one with 'encryption create-passphrase'.")
+		return nil, apierror.New(v1.FailExistsCryptPassphrase, "Cannot change the master passphrase.").
+			Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
 	}
 	if err := volumekey.CheckPassphrase("new_passphrase", in.NewPassphrase); err != nil {
 		return nil, err
@@ -91,10 +91,10 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	rec, err := k.Wrap(in.NewPassphrase, tx.Random)
 	if err != nil {
-		return nil, notWrapped(err)
+		return nil, wrapError(err)
 	}
 	tx.SetCrypt(rec)
-	if err := takeOver(tx, k, in.NewPassphrase); err != nil {
+	if err := activateKey(tx, k, in.NewPassphrase); err != nil {
 		return nil, err
 	}
 	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The master passphrase was changed."}}, nil
@@ -102,55 +102,55 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 func enter(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if tx.Crypt() == nil {
-		return nil, apierror.New(v1.FailMissingProps, "No master passphrase is set that could be entered.").
-			Because("none was created").Fix("Set one with 'encryption create-passphrase'.")
+		return nil, apierror.New(v1.FailMissingProps, "Cannot enter the master passphrase.").
+			Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
 	}
-	if err := accept(tx, "what was entered", *r.Body.(*string)); err != nil {
+	if err := acceptPassphrase(tx, "the entered passphrase", *r.Body.(*string)); err != nil {
 		return nil, err
 	}
 	return []v1.ApiCallRc{{RetCode: v1.PassphraseAccepted, Message: "The master passphrase was accepted.",
 		Details: "Encrypted volumes are being opened."}}, nil
 }
 
-// accept unlocks the master key, and wraps it anew where its record is one that is easier to
-// guess.
-func accept(tx *model.Tx, what, passphrase string) error {
-	k, err := unlock(tx.World, what, passphrase)
+// acceptPassphrase unlocks the master key. If the stored record uses an outdated, weaker key derivation, it
+// wraps the key again.
+func acceptPassphrase(tx *model.Tx, source, passphrase string) error {
+	k, err := unlock(tx.World, source, passphrase)
 	if err != nil {
 		return err
 	}
 	if tx.Crypt().Outdated() {
 		rec, err := k.Wrap(passphrase, tx.Random)
 		if err != nil {
-			return notWrapped(err)
+			return wrapError(err)
 		}
 		tx.SetCrypt(rec)
 	}
-	return takeOver(tx, k, passphrase)
+	return activateKey(tx, k, passphrase)
 }
 
-func unlock(w *model.World, what, passphrase string) (masterkey.Key, error) {
+func unlock(w *model.World, source, passphrase string) (masterkey.Key, error) {
 	k, err := masterkey.Unlock(*w.Crypt(), passphrase)
 	switch {
 	case err == nil:
 		return k, nil
 	case errors.Is(err, masterkey.ErrWrongPassphrase):
 		return k, apierror.New(v1.FailMissingProps, "The master passphrase is wrong.").
-			Because("%s does not fit the stored master key", what).
-			Fix("Try again; upper and lower case count.").Wrap(err)
+			Because("%s does not match the stored master key", source).
+			Fix("Try again; the passphrase is case-sensitive.").Wrap(err)
 	}
-	return k, apierror.New(v1.FailCryptInit, "The stored master key cannot be read.").
+	return k, apierror.New(v1.FailCryptInit, "Cannot read the stored master key.").
 		Because("%v", err).Fix("Restore the controller's database from a backup.").Wrap(err)
 }
 
-// Start enters the passphrase of the controller's configuration, or sets it where
-// there is none yet. A wrong one is a fault, and leaves everything locked.
+// Start enters the passphrase from the controller's configuration, or sets it if no master passphrase exists
+// yet. A wrong passphrase returns an error and leaves the master key locked.
 func Start(tx *model.Tx, passphrase string) error {
 	if tx.Crypt() == nil {
 		if err := volumekey.CheckPassphrase("encrypt.passphrase", passphrase); err != nil {
 			return err
 		}
-		return first(tx, passphrase)
+		return createMasterKey(tx, passphrase)
 	}
-	return accept(tx, "encrypt.passphrase in the configuration", passphrase)
+	return acceptPassphrase(tx, "encrypt.passphrase in the configuration", passphrase)
 }

@@ -1,5 +1,5 @@
-// Package extfile is the API of external files, which satellites put in place with the resources
-// that ask for them.
+// Package extfile implements the endpoints for external files, which satellites deploy together with the
+// resources that reference them.
 package extfile
 
 import (
@@ -18,39 +18,39 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// maxContent is the largest file in bytes: databases take records up to some limit.
+// maxContent is the maximum file size in bytes. Databases limit the size of a record.
 const maxContent = 1 << 20
 
-// namespace holds the properties of a definition that ask for files.
+// namespace is the namespace of the resource definition properties that reference files.
 const namespace = "files"
 
-// Routes lists the calls of the object.
+// Routes returns the external file endpoints.
 func Routes() []routes.Route {
-	const path, placed = "/files/{file}", "/resource-definitions/{resource}/files/{file}"
+	const path, deployPath = "/files/{file}", "/resource-definitions/{resource}/files/{file}"
 	return []routes.Route{
 		{Method: "GET", Path: "/files", Read: list},
 		{Method: "GET", Path: path, Read: get},
-		{Method: "PUT", Path: path, Mask: v1.MaskExternalFiles | v1.MaskModify, Body: routes.New[v1.ExternalFile], Write: modify, Files: true},
-		{Method: "DELETE", Path: path, Mask: v1.MaskExternalFiles | v1.MaskDelete, Write: remove, Files: true},
-		{Method: "POST", Path: placed, Mask: v1.MaskExternalFiles | v1.MaskModify, Write: deploy, Files: true},
-		{Method: "DELETE", Path: placed, Mask: v1.MaskExternalFiles | v1.MaskModify, Write: undeploy, Files: true},
+		{Method: "PUT", Path: path, Mask: v1.MaskExternalFiles | v1.MaskModify, Body: routes.New[v1.ExternalFile], Write: modify, ChangesFiles: true},
+		{Method: "DELETE", Path: path, Mask: v1.MaskExternalFiles | v1.MaskDelete, Write: remove, ChangesFiles: true},
+		{Method: "POST", Path: deployPath, Mask: v1.MaskExternalFiles | v1.MaskModify, Write: deploy, ChangesFiles: true},
+		{Method: "DELETE", Path: deployPath, Mask: v1.MaskExternalFiles | v1.MaskModify, Write: undeploy, ChangesFiles: true},
 	}
 }
 
-func inline(path string) string { return "external file '" + path + "'" }
+func displayName(path string) string { return "external file '" + path + "'" }
 
-// wanted is the path that a call is about. Some clients leave out its first slash.
-func wanted(r *routes.Request) string { return "/" + strings.TrimLeft(r.Param("file"), "/") }
+// filePath returns the file path in a request. Some clients omit the leading slash.
+func filePath(r *routes.Request) string { return "/" + strings.TrimLeft(r.Param("file"), "/") }
 
 func list(w *model.World, r *routes.Request) (any, error) {
 	out := []v1.ExternalFile{}
 	for f := range w.Files.All {
-		out = append(out, shown(f, r.Bool("content", false)))
+		out = append(out, renderFile(f, r.Bool("content", false)))
 	}
 	return routes.Page(r, out), nil
 }
 
-func shown(f *model.ExternalFile, content bool) v1.ExternalFile {
+func renderFile(f *model.ExternalFile, content bool) v1.ExternalFile {
 	out := v1.ExternalFile{Path: f.Path, AltSuffixes: f.AltSuffixes}
 	if content {
 		out.Content = base64.StdEncoding.EncodeToString(f.Content)
@@ -58,35 +58,36 @@ func shown(f *model.ExternalFile, content bool) v1.ExternalFile {
 	return out
 }
 
-// Find finds the file of a call.
+// Find returns the external file with the given path, or a not-found error.
 func Find(w *model.World, path string) (*model.ExternalFile, error) {
 	if f, ok := w.File(path); ok {
 		return f, nil
 	}
-	return nil, apicall.NotFound(v1.FailNotFoundExternalFile, inline(path), "ExtFile", path)
+	return nil, apicall.NotFound(v1.FailNotFoundExternalFile, displayName(path), "ExtFile", path)
 }
 
 func get(w *model.World, r *routes.Request) (any, error) {
-	f, err := Find(w, wanted(r))
+	f, err := Find(w, filePath(r))
 	if err != nil {
 		return nil, err
 	}
-	return shown(f, true), nil
+	return renderFile(f, true), nil
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	in, path := r.Body.(*v1.ExternalFile), wanted(r)
+	in, path := r.Body.(*v1.ExternalFile), filePath(r)
 	if f := name.CheckExternalFile(path); f != nil {
 		return nil, f
 	}
-	content, err := decoded(in)
+	content, err := decodeContent(in)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range in.AltSuffixes {
-		if s == "" || strings.ContainsAny(s, "/\x00") || strings.Contains(s, "..") || len(s) > 64 {
-			return nil, apierror.New(v1.FailInvalidExternalFile, "'%s' cannot be the ending of a file.", s).
-				Because("an entry of field 'alt_suffixes' is empty, too long, or contains '/' or '..'").Fix("Use an ending such as .disabled.")
+		escapes := strings.ContainsAny(s, "/\x00") || strings.Contains(s, "..")
+		if s == "" || escapes || len(s) > 64 {
+			return nil, apierror.New(v1.FailInvalidExternalFile, "'%s' is not a valid file suffix.", s).
+				Because("an entry of field 'alt_suffixes' is empty, too long, or contains '/' or '..'").Fix("Use a suffix such as .disabled.")
 		}
 	}
 	next := &model.ExternalFile{Path: path, UUID: tx.NewUUID(), Content: content, AltSuffixes: in.AltSuffixes}
@@ -96,44 +97,44 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			next.AltSuffixes = old.AltSuffixes
 		}
 		tx.PutFile(next)
-		return []v1.ApiCallRc{apicall.Modified(inline(path), next.UUID, "ExtFile", path)}, nil
+		return []v1.ApiCallRc{apicall.Modified(displayName(path), next.UUID, "ExtFile", path)}, nil
 	}
 	tx.PutFile(next)
-	return []v1.ApiCallRc{apicall.Created(inline(path), next.UUID, "ExtFile", path)}, nil
+	return []v1.ApiCallRc{apicall.Created(displayName(path), next.UUID, "ExtFile", path)}, nil
 }
 
-func decoded(in *v1.ExternalFile) ([]byte, error) {
-	bad := func(why string) error {
-		return apierror.New(v1.FailInvalidExternalFile, "The content of the file cannot be taken.").Because("%s", why).
-			Fix("Send it in base64, at most 1 MiB.")
+func decodeContent(in *v1.ExternalFile) ([]byte, error) {
+	invalid := func(cause string) error {
+		return apierror.New(v1.FailInvalidExternalFile, "The file content is not valid.").Because("%s", cause).
+			Fix("Send at most 1 MiB, encoded in base64.")
 	}
 	if in.Content == "" {
-		return nil, bad("field 'content' is missing")
+		return nil, invalid("field 'content' is missing")
 	}
 	content, err := base64.StdEncoding.DecodeString(in.Content)
 	if corrupt := base64.CorruptInputError(0); errors.As(err, &corrupt) {
-		return nil, bad("field 'content' is no base64")
+		return nil, invalid("field 'content' is not valid base64")
 	}
 	if len(content) > maxContent {
-		return nil, bad("field 'content' is larger than 1 MiB")
+		return nil, invalid("field 'content' is larger than 1 MiB")
 	}
 	return content, err
 }
 
-// remove deletes a file, also on the nodes.
+// remove deletes a file, including its deployed copies on the nodes.
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	path := wanted(r)
+	path := filePath(r)
 	f, ok := tx.File(path)
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(inline(path), "ExtFile", path)}, nil
+		return []v1.ApiCallRc{apicall.Missing(displayName(path), "ExtFile", path)}, nil
 	}
 	tx.DeleteFile(path)
 	for d := range tx.Definitions.All {
-		if asks(d, path) {
-			without(tx, d, path)
+		if references(d, path) {
+			removeReference(tx, d, path)
 		}
 	}
-	return []v1.ApiCallRc{apicall.Deleted(inline(path), f.UUID, "ExtFile", path)}, nil
+	return []v1.ApiCallRc{apicall.Deleted(displayName(path), f.UUID, "ExtFile", path)}, nil
 }
 
 func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -141,16 +142,16 @@ func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := Find(tx.World, wanted(r))
+	f, err := Find(tx.World, filePath(r))
 	if err != nil {
 		return nil, err
 	}
-	if !asks(d, f.Path) {
+	if !references(d, f.Path) {
 		next := *d
-		next.Props = with(d.Props, namespace+f.Path)
+		next.Props = withFlag(d.Props, namespace+f.Path)
 		tx.PutDefinition(&next)
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + inline(f.Path) + " goes with " + describe.DefinitionName(d.Name) + ".",
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + displayName(f.Path) + " is now deployed with " + describe.DefinitionName(d.Name) + ".",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": f.Path}}}, nil
 }
 
@@ -159,17 +160,17 @@ func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	path := wanted(r)
-	if !asks(d, path) {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The " + inline(path) + " does not go with " + describe.DefinitionName(d.Name) + "; nothing was changed.",
+	path := filePath(r)
+	if !references(d, path) {
+		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The " + displayName(path) + " is not deployed with " + describe.DefinitionName(d.Name) + "; nothing was changed.",
 			ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path}}}, nil
 	}
-	without(tx, d, path)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + inline(path) + " no longer goes with " + describe.DefinitionName(d.Name) + ".",
+	removeReference(tx, d, path)
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + displayName(path) + " is no longer deployed with " + describe.DefinitionName(d.Name) + ".",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path}}}, nil
 }
 
-func with(props map[string]string, key string) map[string]string {
+func withFlag(props map[string]string, key string) map[string]string {
 	out := map[string]string{key: "True"}
 	for k, v := range props {
 		if k != key {
@@ -179,24 +180,25 @@ func with(props map[string]string, key string) map[string]string {
 	return out
 }
 
-func without(tx *model.Tx, d *model.Definition, path string) {
+func removeReference(tx *model.Tx, d *model.Definition, path string) {
 	next := *d
-	next.Props = with(d.Props, namespace+path)
+	next.Props = withFlag(d.Props, namespace+path)
 	delete(next.Props, namespace+path)
 	tx.PutDefinition(&next)
 }
 
-func asks(d *model.Definition, path string) bool {
+func references(d *model.Definition, path string) bool {
 	return strings.EqualFold(d.Props[namespace+path], "true")
 }
 
-// On are the files that each node shall have, by its key: those that go with its resources.
-func On(w *model.World) map[string][]link.ExternalFile {
+// ByNode returns the files that each node should have, by node key. A node has the files that its resources
+// reference.
+func ByNode(w *model.World) map[string][]link.ExternalFile {
 	out := map[string][]link.ExternalFile{}
 	for f := range w.Files.All {
 		nodes := map[string]bool{}
 		for d := range w.Definitions.All {
-			if !asks(d, f.Path) {
+			if !references(d, f.Path) {
 				continue
 			}
 			for r := range w.Resources.Under(d.Name) {
@@ -210,7 +212,7 @@ func On(w *model.World) map[string][]link.ExternalFile {
 	return out
 }
 
-// Wire is a file as satellites are told of it.
+// Wire converts a file to the form that is sent to satellites.
 func Wire(f *model.ExternalFile) link.ExternalFile {
 	return link.ExternalFile{Path: f.Path, AltSuffixes: f.AltSuffixes, Content: f.Content}
 }

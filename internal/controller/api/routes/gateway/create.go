@@ -19,56 +19,57 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// create makes a target with its resource. A repeated call changes nothing, and has no entries.
+// create creates a target together with its resource. Repeating an identical request changes nothing and
+// returns no entries.
 func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.GatewayTarget)
 	id, resource, err := p.identify(in)
 	if err != nil {
 		return nil, err
 	}
-	if t, ok := tx.Targets.Get(string(p.kind), id); ok && t.Deleting == nil && p.repeats(tx.World, t, in) {
+	if t, ok := tx.Targets.Get(string(p.kind), id); ok && t.Deleting == nil && p.matchesExisting(tx.World, t, in) {
 		return nil, nil
 	}
-	if err := p.unused(tx.World, id); err != nil {
+	if err := p.checkUnused(tx.World, id); err != nil {
 		return nil, err
 	}
 	t := &model.Target{Kind: p.kind, ID: id, UUID: tx.NewUUID(), Definition: resource}
-	if err := p.fill(tx.World, t, in); err != nil {
+	if err := p.applySettings(tx.World, t, in); err != nil {
 		return nil, err
 	}
-	group, err := p.group(tx, in.ResourceGroup)
+	group, err := p.ensureGroup(tx, in.ResourceGroup)
 	if err != nil {
 		return nil, err
 	}
-	// The names of properties are those of DRBD's options: one node alone uses the
-	// resource, and a node without quorum lets go of it.
+	// These DRBD options ensure that only one node uses the resource, and that a node without quorum releases
+	// it.
 	props := map[string]string{
 		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority",
 		"DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary"}
 	gatewayconf.SuspendIO(props)
-	if !set(tx.World, group, pingInterval) {
+	if !isInherited(tx.World, group, pingInterval) {
 		props[pingInterval] = pingSeconds
 	}
 	d, _, err := definition.Create(tx, definition.Spec{Name: resource, Group: group, Props: props})
 	if err != nil {
 		return nil, err
 	}
-	own := v1.GatewayVolume{SizeKiB: gatewayconf.PrivateKiB, FileSystem: gatewayconf.PrivateFileSystem}
-	if _, err := p.define(tx, t, d, own, false); err != nil {
+	private := v1.GatewayVolume{SizeKiB: gatewayconf.PrivateKiB, FileSystem: gatewayconf.PrivateFileSystem}
+	if _, err := p.defineVolume(tx, t, d, private, false); err != nil {
 		return nil, err
 	}
 	for _, v := range in.Volumes {
 		if v.Number == 0 && v.SizeKiB == gatewayconf.PrivateKiB {
-			continue // a body that was read before has volume 0
+			continue // a body copied from a GET response includes volume 0
 		}
-		if err := p.exported(t, &v); err != nil {
+		if err := p.checkVolume(t, &v); err != nil {
 			return nil, err
 		}
-		if _, err := p.define(tx, t, d, v, in.GrossSize); err != nil {
+		if _, err := p.defineVolume(tx, t, d, v, in.GrossSize); err != nil {
 			return nil, err
 		}
 	}
-	out := []v1.ApiCallRc{apicall.Created(Inline(p.kind, id), t.UUID, "RscDfn", resource)}
+	out := []v1.ApiCallRc{apicall.Created(DisplayName(p.kind, id), t.UUID, "RscDfn", resource)}
 	placed, err := placement.Autoplace(tx, &r.Placements, resource, nil, nil)
 	if err != nil {
 		return nil, err
@@ -77,69 +78,71 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	return append(out, placed...), nil
 }
 
-// pingInterval is how often DRBD asks a silent peer whether it lives. Clients stand still for as
-// long; and a node that is cut off has to notice before the others start its services, which they
-// do 5 seconds after they have lost it.
+// pingInterval is how often DRBD checks whether a silent peer is alive. Clients are blocked for that long
+// during a failover. In addition, an isolated node must notice its isolation before the other nodes start its
+// services, which they do 5 seconds after losing it.
 const (
 	pingInterval = "DrbdOptions/Net/ping-int"
 	pingSeconds  = "3"
 )
 
-// set tells whether users have set a property where definitions of a group inherit it from.
-func set(w *model.World, group, key string) bool {
-	in := w.Scope(&model.Definition{Group: cmp.Or(group, model.DefaultGroup)})
-	return prop.NonEmpty(key, in.DefinitionOptions()...) != ""
+// isInherited reports whether the resource definitions of a group would inherit a value for a property.
+func isInherited(w *model.World, group, key string) bool {
+	scope := w.Scope(&model.Definition{Group: cmp.Or(group, model.DefaultGroup)})
+	return prop.NonEmpty(key, scope.DefinitionOptions()...) != ""
 }
 
-// repeats tells whether a request asks for just the target that exists.
-func (p protocol) repeats(w *model.World, t *model.Target, in *v1.GatewayTarget) bool {
-	asked, has := &model.Target{Kind: t.Kind, ID: t.ID}, Show(w, t)
-	if p.fill(w, asked, in) != nil || !slices.Equal(asked.Addresses, t.Addresses) || !slices.Equal(asked.Allowed, t.Allowed) {
+// matchesExisting reports whether a create request describes exactly the existing target.
+func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.GatewayTarget) bool {
+	requested, current := &model.Target{Kind: t.Kind, ID: t.ID}, Show(w, t)
+	if p.applySettings(w, requested, in) != nil || !slices.Equal(requested.Addresses, t.Addresses) || !slices.Equal(requested.Allowed, t.Allowed) {
 		return false
 	}
-	if asked.Username != t.Username || asked.Password != t.Password || asked.Implementation != t.Implementation || in.GrossSize != has.GrossSize ||
-		model.Key(cmp.Or(in.ResourceGroup, model.DefaultGroup)) != model.Key(has.ResourceGroup) {
+	sameCredentials := requested.Username == t.Username && requested.Password == t.Password
+	sameOptions := requested.Implementation == t.Implementation && in.GrossSize == current.GrossSize
+	sameGroup := model.Key(cmp.Or(in.ResourceGroup, model.DefaultGroup)) == model.Key(current.ResourceGroup)
+	if !sameCredentials || !sameOptions || !sameGroup {
 		return false
 	}
 	private := func(v v1.GatewayVolume) bool { return v.Number == 0 }
-	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), private), slices.DeleteFunc(has.Volumes, private), func(a, b v1.GatewayVolume) bool {
-		return p.exported(asked, &a) == nil && a.Number == b.Number && a.SizeKiB == b.SizeKiB && a.FileSystem == b.FileSystem && a.ExportPath == b.ExportPath
+	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), private), slices.DeleteFunc(current.Volumes, private), func(a, b v1.GatewayVolume) bool {
+		return p.checkVolume(requested, &a) == nil && sameVolume(a, b)
 	})
 }
 
-// unused refuses a name that is taken.
-func (p protocol) unused(w *model.World, id string) error {
+// checkUnused rejects a target ID that is already in use.
+func (p protocol) checkUnused(w *model.World, id string) error {
 	if t, err := Find(w, p.kind, id); err == nil {
-		f := apicall.Exists(v1.FailExistsResourceDefinition, Inline(p.kind, id))
+		f := apicall.Exists(v1.FailExistsResourceDefinition, DisplayName(p.kind, id))
 		if t.Deleting != nil {
-			return f.Because("it is still being deleted").Fix("Wait until it is gone.")
+			return f.Because("it is still being deleted").Fix("Wait until the deletion has finished.")
 		}
 		return f
 	}
 	return nil
 }
 
-// group is the resource group of a new target; it is made where there is none of that name,
-// as LINSTOR Gateway does.
-func (p protocol) group(tx *model.Tx, wanted string) (string, error) {
-	if wanted == "" || model.Key(wanted) == model.Key(model.DefaultGroup) {
+// ensureGroup returns the resource group for a new target. Like LINSTOR Gateway, it creates the group if it
+// does not exist.
+func (p protocol) ensureGroup(tx *model.Tx, requested string) (string, error) {
+	if requested == "" || model.Key(requested) == model.Key(model.DefaultGroup) {
 		return "", nil
 	}
-	if _, ok := tx.Groups.Get(wanted); ok {
-		return wanted, nil
+	if _, ok := tx.Groups.Get(requested); ok {
+		return requested, nil
 	}
-	if f := name.CheckResourceGroup(wanted); f != nil {
+	if f := name.CheckResourceGroup(requested); f != nil {
 		return "", f
 	}
-	two := v1.FlexInt(2)
-	tx.PutGroup(&model.Group{Name: wanted, UUID: tx.NewUUID(), Filter: v1.AutoSelectFilter{PlaceCount: &two}})
-	return wanted, nil
+	placeCount := v1.FlexInt(2)
+	tx.PutGroup(&model.Group{Name: requested, UUID: tx.NewUUID(), Filter: v1.AutoSelectFilter{PlaceCount: &placeCount}})
+	return requested, nil
 }
 
-// define makes the volume definition for a volume of the target.
-func (p protocol) define(tx *model.Tx, t *model.Target, d *model.Definition, v v1.GatewayVolume, gross bool) (*model.VolumeDefinition, error) {
-	if _, taken := t.Volume(v.Number); taken {
-		return nil, invalid("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number), "Give each a number of its own.")
+// defineVolume creates the volume definition for a volume of the target.
+func (p protocol) defineVolume(tx *model.Tx, t *model.Target, d *model.Definition, v v1.GatewayVolume, gross bool) (*model.VolumeDefinition, error) {
+	if _, exists := t.Volume(v.Number); exists {
+		return nil, invalidField("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number), "Use a unique number for each volume.")
 	}
 	props := map[string]string{}
 	if v.FileSystem != "" {
@@ -161,14 +164,14 @@ func (p protocol) define(tx *model.Tx, t *model.Target, d *model.Definition, v v
 	return vd, nil
 }
 
-// modify changes what clients see of a target; its name and resource stay.
+// modify changes the client-facing settings of a target. Its ID and resource cannot be changed.
 func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.GatewayTarget)
 	if len(in.Volumes) > 0 || in.ResourceGroup != "" {
-		return nil, invalid("volumes", "this call changes addresses, clients and passwords", "Change volumes one by one, and the group with 'resource-definition modify'.")
+		return nil, invalidField("volumes", "this endpoint changes only addresses, clients and passwords", "Change volumes individually, and the group with 'resource-definition modify'.")
 	}
 	return p.change(tx, r, func(t *model.Target) error {
-		// What is not given stays.
+		// Omitted fields keep their values.
 		if len(in.ServiceIPs) == 0 && in.ServiceIP == "" {
 			in.ServiceIPs = t.Addresses
 		}
@@ -184,19 +187,19 @@ func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 		if in.Implementation == "" {
 			in.Implementation = t.Implementation
 		}
-		return p.fill(tx.World, t, &in)
+		return p.applySettings(tx.World, t, &in)
 	})
 }
 
 func volumeNumber(r *routes.Request) (int, error) {
 	n, err := strconv.Atoi(r.Param("volume"))
 	if err != nil || n < 1 {
-		return 0, invalid("number", fmt.Sprintf("'%s' is no number of a volume", r.Param("volume")), "Number volumes from 1.")
+		return 0, invalidField("number", fmt.Sprintf("'%s' is not a valid volume number", r.Param("volume")), "Number volumes from 1.")
 	}
 	return n, nil
 }
 
-// putVolume adds a volume, or grows the one that there is.
+// putVolume adds a volume or grows an existing volume.
 func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.GatewayVolume)
 	n, err := volumeNumber(r)
@@ -204,36 +207,36 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 		return nil, err
 	}
 	if in.Number != 0 && in.Number != n {
-		return nil, invalid("number", fmt.Sprintf("the path says %d and the body %d", n, in.Number), "Leave it out of the body.")
+		return nil, invalidField("number", fmt.Sprintf("the path specifies %d, but the body specifies %d", n, in.Number), "Omit it from the body.")
 	}
 	in.Number = n
-	var done []v1.ApiCallRc
+	var resized []v1.ApiCallRc
 	rcs, err := p.change(tx, r, func(t *model.Target) error {
 		d, ok := tx.Definitions.Get(t.Definition)
 		if !ok {
 			return apicall.NotFound(v1.FailNotFoundResourceDefinition, "resource definition '"+t.Definition+"'")
 		}
-		if _, there := t.Volume(n); there {
+		if _, exists := t.Volume(n); exists {
 			var err error
-			done, err = resourcedefinition.ModifyVolume(tx, &routes.Request{Path: map[string]string{"resource": d.Name, "volume_number": strconv.Itoa(n)},
+			resized, err = resourcedefinition.ModifyVolume(tx, &routes.Request{Path: map[string]string{"resource": d.Name, "volume_number": strconv.Itoa(n)},
 				Body: &v1.VolumeDefinitionModify{SizeKiB: &in.SizeKiB}})
 			return err
 		}
-		if err := p.exported(t, &in); err != nil {
+		if err := p.checkVolume(t, &in); err != nil {
 			return err
 		}
 		if err := placement.CheckNewVolume(tx.World, d.Name, in.SizeKiB); err != nil {
 			return err
 		}
 		gross := slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Gross })
-		_, err := p.define(tx, t, d, in, gross)
+		_, err := p.defineVolume(tx, t, d, in, gross)
 		return err
 	})
-	return append(rcs, done...), err
+	return append(rcs, resized...), err
 }
 
-// removeVolume deletes a volume with its data. The target has to be stopped, as clients
-// would lose a device that they use.
+// removeVolume deletes a volume and its data. The target must be stopped, because clients would otherwise
+// lose a device that they are using.
 func (p protocol) removeVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n, err := volumeNumber(r)
 	if err != nil {
@@ -241,11 +244,17 @@ func (p protocol) removeVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc,
 	}
 	return p.change(tx, r, func(t *model.Target) error {
 		if !t.Stopped {
-			return apierror.New(v1.FailInUse, "Volume %d of the %s is in use.", n, Inline(p.kind, t.ID)).
+			return apierror.New(v1.FailInUse, "Volume %d of the %s is in use.", n, DisplayName(p.kind, t.ID)).
 				Because("the target is started").Fix("Stop the target first, and start it again afterwards.")
 		}
 		t.Volumes = slices.DeleteFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
 		_, err := resourcedefinition.RemoveVolume(tx, &routes.Request{Path: map[string]string{"resource": t.Definition, "volume_number": strconv.Itoa(n)}})
 		return err
 	})
+}
+
+// sameVolume reports whether two volumes have the same number, size and export settings.
+func sameVolume(a, b v1.GatewayVolume) bool {
+	sameExport := a.FileSystem == b.FileSystem && a.ExportPath == b.ExportPath
+	return a.Number == b.Number && a.SizeKiB == b.SizeKiB && sameExport
 }

@@ -13,22 +13,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Guard refuses a change, by whichever call, that takes a volume from below a target or lets two
-// nodes serve a target at once. What was so before the change does not stand in its way.
+// Guard rejects a change, through any endpoint, that deletes a volume of a target or would allow two nodes to
+// serve a target at the same time. Conditions that existed before the change do not cause an error.
 func Guard(tx *model.Tx) error {
 	for t := range tx.Targets.All {
 		if t.Deleting != nil {
 			continue
 		}
-		if why := unfenced(tx.World, t); why != "" && why != unfenced(tx.Base(), t) {
-			return apierror.New(v1.FailInvalidRequest, "Two nodes could serve the %s at once.", Inline(t.Kind, t.ID)).
-				Because("resource '%s' would have %s", t.Definition, why).
+		if setting := unsafeSetting(tx.World, t); setting != "" && setting != unsafeSetting(tx.Base(), t) {
+			return apierror.New(v1.FailInvalidRequest, "Two nodes could serve the %s at the same time.", DisplayName(t.Kind, t.ID)).
+				Because("resource '%s' would have %s", t.Definition, setting).
 				Fix("Keep targets in a resource group with DRBD, quorum and a single Primary.").Ref("RscDfn", t.Definition)
 		}
 		for _, v := range t.Volumes {
-			if volumeGoes(tx.World, t, v.Number) && !volumeGoes(tx.Base(), t, v.Number) {
+			if isVolumeDeleting(tx.World, t, v.Number) && !isVolumeDeleting(tx.Base(), t, v.Number) {
 				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' belongs to a target.", v.Number, t.Definition).
-					Because("the %s cannot start without it", Inline(t.Kind, t.ID)).
+					Because("the %s cannot start without it", DisplayName(t.Kind, t.ID)).
 					Fix("Use 'delete-volume' of 'holdfast gateway'.").Ref("RscDfn", t.Definition)
 			}
 		}
@@ -36,7 +36,7 @@ func Guard(tx *model.Tx) error {
 	return nil
 }
 
-func volumeGoes(w *model.World, t *model.Target, number int) bool {
+func isVolumeDeleting(w *model.World, t *model.Target, number int) bool {
 	d, ok := w.Definitions.Get(t.Definition)
 	if !ok {
 		return false
@@ -45,9 +45,9 @@ func volumeGoes(w *model.World, t *model.Target, number int) bool {
 	return v.Deleting != nil
 }
 
-// unfenced names the setting for which DRBD would not keep a second node from serving a target;
-// empty for none.
-func unfenced(w *model.World, t *model.Target) string {
+// unsafeSetting returns the setting because of which DRBD would not prevent a second node from serving a
+// target, or "" if there is none.
+func unsafeSetting(w *model.World, t *model.Target) string {
 	d, ok := w.Definitions.Get(t.Definition)
 	if !ok {
 		return ""
@@ -56,25 +56,28 @@ func unfenced(w *model.World, t *model.Target) string {
 	disks := 0
 	for r := range w.Resources.Under(d.Name) {
 		if r.DRBD == nil {
-			return "no layer DRBD"
+			return "no DRBD layer"
 		}
 		nodes = append(nodes, r.Node)
 		if !membership.IsDiskless(r) {
 			disks++
 		}
 	}
-	if twoPrimaries(w, d, nodes) {
+	if allowsTwoPrimaries(w, d, nodes) {
 		return "allow-two-primaries yes"
 	}
 	quorum, _ := prop.Get("DrbdOptions/Resource/quorum", w.Scope(d).DefinitionOptions()...)
-	if n, err := strconv.Atoi(quorum); quorum == "" || quorum == "off" || err == nil && 2*n <= max(disks, 2) {
+	n, err := strconv.Atoi(quorum)
+	belowMajority := err == nil && 2*n <= max(disks, 2)
+	if quorum == "" || quorum == "off" || belowMajority {
 		return "quorum " + cmp.Or(quorum, "unset")
 	}
 	return ""
 }
 
-// twoPrimaries tells whether a definition, or a connection between two of its nodes, allows two Primaries.
-func twoPrimaries(w *model.World, d *model.Definition, nodes []string) bool {
+// allowsTwoPrimaries reports whether a resource definition, or a connection between two of its nodes, allows
+// two Primaries.
+func allowsTwoPrimaries(w *model.World, d *model.Definition, nodes []string) bool {
 	allowed := func(a, b string) bool {
 		scope := w.Scope(d)
 		if c, ok := w.NodeConns.Get(a, b); ok {
@@ -83,8 +86,8 @@ func twoPrimaries(w *model.World, d *model.Definition, nodes []string) bool {
 		if c, ok := w.ResourceConns.Get(d.Name, a, b); ok {
 			scope.ResourceConnection.Props = c.Props
 		}
-		both, _ := prop.Get("DrbdOptions/Net/allow-two-primaries", scope.ConnectionOptions()...)
-		return strings.EqualFold(both, "yes")
+		value, _ := prop.Get("DrbdOptions/Net/allow-two-primaries", scope.ConnectionOptions()...)
+		return strings.EqualFold(value, "yes")
 	}
 	for _, a := range nodes {
 		if slices.ContainsFunc(nodes, func(b string) bool { return allowed(a, b) }) {

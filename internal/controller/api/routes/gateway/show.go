@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
 )
 
-// Show is a target as the API has it. A broken one is shown with what there is of it.
+// Show converts a target to its API representation. For a broken target, it returns the parts that exist.
 func Show(w *model.World, t *model.Target) v1.GatewayTarget {
 	out := v1.GatewayTarget{Username: t.Username, Implementation: t.Implementation, Volumes: []v1.GatewayVolume{}, Status: status(w, t)}
 	switch t.Kind {
@@ -32,13 +32,13 @@ func Show(w *model.World, t *model.Target) v1.GatewayTarget {
 		out.ResourceGroup = d.Group
 	}
 	for _, v := range t.Volumes {
-		shown := v1.GatewayVolume{Number: v.Number, FileSystem: v.FileSystem, ExportPath: v.Path}
+		volume := v1.GatewayVolume{Number: v.Number, FileSystem: v.FileSystem, ExportPath: v.Path}
 		if d != nil {
 			vd, _ := d.Volume(v.Number)
-			shown.SizeKiB = vd.SizeKiB
+			volume.SizeKiB = vd.SizeKiB
 			out.GrossSize = out.GrossSize || vd.Gross
 		}
-		out.Volumes = append(out.Volumes, shown)
+		out.Volumes = append(out.Volumes, volume)
 	}
 	return out
 }
@@ -52,29 +52,29 @@ const (
 )
 
 func status(w *model.World, t *model.Target) *v1.GatewayStatus {
-	out := &v1.GatewayStatus{State: stateUnknown, Service: "Stopped", Nodes: []string{}, Volumes: []v1.GatewayVolumeState{}, Primary: Active(w, t)}
+	out := &v1.GatewayStatus{State: stateUnknown, Service: "Stopped", Nodes: []string{}, Volumes: []v1.GatewayVolumeState{}, Primary: ActiveNode(w, t)}
 	for r := range w.Resources.Under(t.Definition) {
 		out.Nodes = append(out.Nodes, r.Node)
 	}
 	if out.Primary != "" && t.ShouldRun() {
 		out.Service = "Started"
 	}
-	order := []string{stateOK, stateUnknown, stateDegraded, stateBad}
+	bySeverity := []string{stateOK, stateUnknown, stateDegraded, stateBad}
 	worst := -1
 	for _, v := range t.Volumes {
 		s := volumeState(w, t, v.Number)
 		out.Volumes = append(out.Volumes, v1.GatewayVolumeState{Number: v.Number, State: s})
-		worst = max(worst, slices.Index(order, s))
+		worst = max(worst, slices.Index(bySeverity, s))
 	}
 	if worst >= 0 {
-		out.State = order[worst]
+		out.State = bySeverity[worst]
 	}
 	return out
 }
 
-// Active is the node where a target's resource is in use; empty for none. Of a node that is
-// away it is what it said last, unless another one uses the resource by now.
-func Active(w *model.World, t *model.Target) string {
+// ActiveNode returns the node on which the resource of a target is in use, or "". The last report of an
+// offline node counts unless an online node now uses the resource.
+func ActiveNode(w *model.World, t *model.Target) string {
 	last := ""
 	for r := range w.Resources.Under(t.Definition) {
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
@@ -89,23 +89,24 @@ func Active(w *model.World, t *model.Target) string {
 	return last
 }
 
-// Unserved says by node why a started target is not known to be served; it is empty where an online
-// node uses the resource.
+// Unserved returns, for each node, why a started target is not known to be served. The map is empty if an
+// online node uses the resource.
 func Unserved(w *model.World, t *model.Target) map[string]string {
 	out := map[string]string{}
-	if on := Active(w, t); !t.ShouldRun() || on != "" && w.Online(on) {
+	if active := ActiveNode(w, t); !t.ShouldRun() || active != "" && w.Online(active) {
 		return out
 	}
 	for r := range w.Resources.Under(t.Definition) {
-		out[r.Node] = "no node is known to serve it; that needs quorum, good data and services that start: see 'holdfast doctor' and the satellite's log"
+		out[r.Node] = "no node is known to serve it; that requires quorum, UpToDate data and services that start: see 'holdfast doctor' and the satellite's log"
 		if !w.Online(r.Node) {
-			out[r.Node] = "the satellite does not answer; see 'node list'"
+			out[r.Node] = "the satellite is offline; see 'node list'"
 		}
 	}
 	return out
 }
 
-// ExportedKiB is the size of all volumes of an NFS target; 0 for a block target, and while a volume grows.
+// ExportedKiB returns the total size of the volumes of an NFS target. It returns 0 for a block target and
+// while a volume is being resized.
 func ExportedKiB(w *model.World, t *model.Target) (sum int64) {
 	d, ok := w.Definitions.Get(t.Definition)
 	if !ok || t.Kind != model.TargetNFS {
@@ -121,45 +122,50 @@ func ExportedKiB(w *model.World, t *model.Target) (sum int64) {
 }
 
 func volumeState(w *model.World, t *model.Target, number int) string {
-	good, bad, known := 0, 0, false
+	upToDate, notUpToDate, known := 0, 0, false
 	for r := range w.Resources.Under(t.Definition) {
 		if membership.IsDiskless(r) {
 			continue
 		}
 		st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-		vs, told := st.Volume(number)
+		vs, reported := st.Volume(number)
 		online := w.Online(r.Node)
-		known = known || ok && told && online
+		if ok && reported && online {
+			known = true
+		}
 		if online && vs.DiskState == drbd.DiskUpToDate {
-			good++
+			upToDate++
 		} else {
-			bad++
+			notUpToDate++
 		}
 	}
-	enough := 1
+	required := 1
 	if d, ok := w.Definitions.Get(t.Definition); ok {
 		if g, ok := w.Groups.Get(d.Group); ok {
-			enough = max(1, g.PlaceCount())
+			required = max(1, g.PlaceCount())
 		}
 	}
 	switch {
 	case !known:
 		return stateUnknown
-	case good == 0:
+	case upToDate == 0:
 		return stateBad
-	case bad > 0 || good < enough:
+	case notUpToDate > 0 || upToDate < required:
 		return stateDegraded
 	}
 	return stateOK
 }
 
-// FileOn is what a node shall have of a target's file: its text, or nothing and gone. Where
-// both are empty the target is not ready, and what the node has stays. It follows from what is
-// stored alone: a controller that has heard of no satellite yet must end no service.
-func FileOn(w *model.World, t *model.Target, node string) (text string, gone bool) {
+// FileOn returns the desired content of a target's file on a node, or remove if the file must be deleted. If
+// both results are zero, the target is not ready and the node keeps its current file. The result depends only
+// on stored state, because a controller to which no satellite has reported yet must not stop any service.
+func FileOn(w *model.World, t *model.Target, node string) (text string, remove bool) {
 	d, known := w.Definitions.Get(t.Definition)
 	r, placed := w.Resources.Get(t.Definition, node)
-	if !known || !placed || !t.ShouldRun() || r.Deleting != nil || r.Inactive || d.Deleting != nil {
+	if !known || !placed || !t.ShouldRun() {
+		return "", true
+	}
+	if r.Deleting != nil || r.Inactive || d.Deleting != nil {
 		return "", true
 	}
 	ready := gatewayconf.Ready(t, d)
@@ -169,13 +175,13 @@ func FileOn(w *model.World, t *model.Target, node string) (text string, gone boo
 	return gatewayconf.File(t, d, ready), false
 }
 
-// NoteReady marks the volumes that can be used by now; false where nothing has changed.
-func NoteReady(tx *model.Tx, t *model.Target) bool {
+// MarkReady marks the volumes that have become usable and reports whether it changed anything.
+func MarkReady(tx *model.Tx, t *model.Target) bool {
 	next := *t
 	next.Volumes = slices.Clone(t.Volumes)
 	changed := false
 	for i, v := range next.Volumes {
-		if !v.Ready && usable(tx.World, t, v.Number) {
+		if !v.Ready && isUsable(tx.World, t, v.Number) {
 			next.Volumes[i].Ready, changed = true, true
 		}
 	}
@@ -185,17 +191,16 @@ func NoteReady(tx *model.Tx, t *model.Target) bool {
 	return changed
 }
 
-// usable tells whether a volume has good data somewhere, and its file system where it shall
-// have one.
-func usable(w *model.World, t *model.Target, number int) bool {
-	good := false
+// isUsable reports whether a volume is UpToDate on some node and has its file system, if it needs one.
+func isUsable(w *model.World, t *model.Target, number int) bool {
+	upToDate := false
 	for r := range w.Resources.Under(t.Definition) {
 		if v, ok := r.Volume(number); ok && v.Format {
 			return false
 		}
 		st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
 		vs, _ := st.Volume(number)
-		good = good || vs.DiskState == drbd.DiskUpToDate
+		upToDate = upToDate || vs.DiskState == drbd.DiskUpToDate
 	}
-	return good
+	return upToDate
 }

@@ -1,4 +1,4 @@
-// Package keyvalue is the API of the key-value stores that plugins keep data in.
+// Package keyvalue implements the endpoints for key-value stores, in which plugins store their data.
 package keyvalue
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Routes lists the calls of the object.
+// Routes returns the key-value store endpoints.
 func Routes() []routes.Route {
 	const path = "/key-value-store"
 	return []routes.Route{
@@ -26,7 +26,7 @@ func Routes() []routes.Route {
 	}
 }
 
-func inline(n string) string { return "key-value store '" + n + "'" }
+func displayName(n string) string { return "key-value store '" + n + "'" }
 
 func list(w *model.World, _ *routes.Request) (any, error) {
 	out := []v1.KeyValueStore{}
@@ -36,12 +36,12 @@ func list(w *model.World, _ *routes.Request) (any, error) {
 	return out, nil
 }
 
-// get answers a list of one, as the API has it.
+// get returns a list with a single store, as the API specifies.
 func get(w *model.World, r *routes.Request) (any, error) {
 	n := r.Param("instance")
 	k, ok := w.KeyValueStores.Get(n)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundKVS, inline(n), "KVS", n)
+		return nil, apicall.NotFound(v1.FailNotFoundKVS, displayName(n), "KVS", n)
 	}
 	return []v1.KeyValueStore{{Name: k.Name, Props: k.Props}}, nil
 }
@@ -57,7 +57,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Name, current = old.Name, old.Props
 	}
 	var f *apierror.Error
-	if next.Props, f = changed(current, in); f != nil {
+	if next.Props, f = applyChanges(current, in); f != nil {
 		return nil, f
 	}
 	if len(next.Props) == 0 {
@@ -65,12 +65,12 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	} else {
 		tx.PutKeyValueStore(next)
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "Successfully updated " + inline(next.Name) + ".", ObjRefs: map[string]string{"KVS": next.Name}}}, nil
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "Successfully updated " + displayName(next.Name) + ".", ObjRefs: map[string]string{"KVS": next.Name}}}, nil
 }
 
-// changed gives the entries after a modification. Keys are kept like those of properties,
-// without slashes at the ends: the Python library writes '/a/b' and reads 'a/b'.
-func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]string, *apierror.Error) {
+// applyChanges returns the entries after a modification. Keys are normalized like property keys, without
+// leading or trailing slashes, because the Python library writes '/a/b' and reads 'a/b'.
+func applyChanges(current map[string]string, in *v1.KeyValueStoreModify) (map[string]string, *apierror.Error) {
 	next := make(map[string]string, len(current)+len(in.OverrideProps))
 	for k, v := range current {
 		if key, f := prop.NormalizeKey(k); f == nil {
@@ -84,16 +84,16 @@ func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]
 		}
 	}
 	for _, ns := range in.DeleteNamespaces {
-		space, f := prop.NormalizeKey(ns)
+		namespace, f := prop.NormalizeKey(ns)
 		if f != nil {
 			return nil, f
 		}
-		maps.DeleteFunc(next, func(k, _ string) bool { return strings.HasPrefix(k, space+"/") })
+		maps.DeleteFunc(next, func(k, _ string) bool { return strings.HasPrefix(k, namespace+"/") })
 	}
 	for _, k := range slices.Sorted(maps.Keys(in.OverrideProps)) {
 		key, f := prop.NormalizeKey(k)
 		if f != nil {
-			return nil, f.Detail("It is a key of field 'override_props'.")
+			return nil, f.Detail("The key is in field 'override_props'.")
 		}
 		next[key] = in.OverrideProps[k]
 	}
@@ -103,8 +103,8 @@ func changed(current map[string]string, in *v1.KeyValueStoreModify) (map[string]
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("instance")
 	if _, ok := tx.KeyValueStores.Get(n); !ok {
-		return []v1.ApiCallRc{apicall.Missing(inline(n), "KVS", n)}, nil
+		return []v1.ApiCallRc{apicall.Missing(displayName(n), "KVS", n)}, nil
 	}
 	tx.DeleteKeyValueStore(n)
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "Successfully deleted " + inline(n) + ".", ObjRefs: map[string]string{"KVS": n}}}, nil
+	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "Successfully deleted " + displayName(n) + ".", ObjRefs: map[string]string{"KVS": n}}}, nil
 }

@@ -46,10 +46,10 @@ func getInterface(w *model.World, r *routes.Request) (any, error) {
 	if i, ok := n.Interface(r.Param("netinterface")); ok {
 		return render.Interface(n, i), nil
 	}
-	return nil, missingInterface(n.Name, r.Param("netinterface"))
+	return nil, interfaceNotFound(n.Name, r.Param("netinterface"))
 }
 
-func missingInterface(node, i string) *apierror.Error {
+func interfaceNotFound(node, i string) *apierror.Error {
 	return apicall.NotFound(v1.FailNotFoundNetInterface, describe.InterfaceName(node, i), "Node", node, "NetIf", i)
 }
 
@@ -58,23 +58,24 @@ func addInterfaces(tx *model.Tx, n *model.Node, in []v1.NetInterface) error {
 		if i.Name == "" {
 			i.Name = "default"
 		}
-		if _, taken := n.Interface(i.Name); taken {
+		if _, exists := n.Interface(i.Name); exists {
 			return apicall.Exists(v1.FailExistsNetInterface, describe.InterfaceName(n.Name, i.Name))
 		}
-		made, err := interfaceOf(i, model.NetInterface{UUID: tx.NewUUID(), Name: i.Name})
+		nic, err := mergeInterface(i, model.NetInterface{UUID: tx.NewUUID(), Name: i.Name})
 		if err != nil {
 			return err
 		}
-		n.Interfaces = append(n.Interfaces, made)
-		if made.Port != 0 && (n.Active == "" || i.IsActive != nil && *i.IsActive) {
-			n.Active = made.Name
+		n.Interfaces = append(n.Interfaces, nic)
+		activate := i.IsActive != nil && *i.IsActive
+		if nic.Port != 0 && (n.Active == "" || activate) {
+			n.Active = nic.Name
 		}
 	}
 	return nil
 }
 
-// interfaceOf checks what was sent and lays it over what there was.
-func interfaceOf(in v1.NetInterface, out model.NetInterface) (model.NetInterface, error) {
+// mergeInterface validates the fields of a request and applies them to an interface.
+func mergeInterface(in v1.NetInterface, out model.NetInterface) (model.NetInterface, error) {
 	if f := name.CheckNetInterface(out.Name); f != nil {
 		return out, f
 	}
@@ -87,15 +88,15 @@ func interfaceOf(in v1.NetInterface, out model.NetInterface) (model.NetInterface
 	if in.SatelliteEncryptionType != "" {
 		out.Encryption = strings.ToUpper(in.SatelliteEncryptionType)
 		if out.Encryption != "PLAIN" && out.Encryption != "SSL" {
-			return out, apierror.New(v1.FailInvalidEncryptType, "'%s' is no encryption type.", in.SatelliteEncryptionType).
+			return out, apierror.New(v1.FailInvalidEncryptType, "'%s' is not a valid encryption type.", in.SatelliteEncryptionType).
 				Because("field 'satellite_encryption_type' has an unknown value").Fix("Use PLAIN or SSL.")
 		}
 	}
 	if in.SatellitePort != nil {
 		out.Port = int(*in.SatellitePort)
 		if out.Port < 1 || out.Port > 65535 {
-			return out, apierror.New(v1.FailInvalidNetPort, "%d is no TCP port.", out.Port).
-				Because("field 'satellite_port' must be 1 to 65535").Fix("Use 3366 (plain) or 3367 (SSL) unless the satellite was told otherwise.")
+			return out, apierror.New(v1.FailInvalidNetPort, "%d is not a valid TCP port.", out.Port).
+				Because("field 'satellite_port' must be between 1 and 65535").Fix("Use 3366 (plain) or 3367 (SSL) unless the satellite is configured differently.")
 		}
 	}
 	switch {
@@ -126,20 +127,20 @@ func createInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := addInterfaces(tx, &next, []v1.NetInterface{in}); err != nil {
 		return nil, err
 	}
-	made := next.Interfaces[len(next.Interfaces)-1]
-	if in.IsActive != nil && *in.IsActive && next.Active != made.Name {
-		return nil, notAStltConn(made.Name)
+	nic := next.Interfaces[len(next.Interfaces)-1]
+	if in.IsActive != nil && *in.IsActive && next.Active != nic.Name {
+		return nil, notSatelliteConnError(nic.Name)
 	}
 	if active != "" && (in.IsActive == nil || !*in.IsActive) {
 		next.Active = active
 	}
 	tx.PutNode(&next)
-	return []v1.ApiCallRc{apicall.Created(describe.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
+	return []v1.ApiCallRc{apicall.Created(describe.InterfaceName(n.Name, nic.Name), nic.UUID, "Node", n.Name, "NetIf", nic.Name)}, nil
 }
 
-func notAStltConn(i string) *apierror.Error {
+func notSatelliteConnError(i string) *apierror.Error {
 	return apierror.New(v1.FailInvalidNetPort, "Net interface '%s' cannot be the satellite connection.", i).
-		Because("'is_active' needs satellite_port and satellite_encryption_type").Fix("Give the port and the encryption type too.")
+		Because("'is_active' requires satellite_port and satellite_encryption_type").Fix("Also specify the port and the encryption type.")
 }
 
 func modifyInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -149,32 +150,33 @@ func modifyInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	old, ok := n.Interface(r.Param("netinterface"))
 	if !ok {
-		return nil, missingInterface(n.Name, r.Param("netinterface"))
+		return nil, interfaceNotFound(n.Name, r.Param("netinterface"))
 	}
 	in := *r.Body.(*v1.NetInterface)
-	made, err := interfaceOf(in, old)
+	nic, err := mergeInterface(in, old)
 	if err != nil {
 		return nil, err
 	}
-	if now, ok := n.SatelliteAddress(); ok && made.Port == 0 && in.IsActive != nil && *in.IsActive {
-		// The satellite listens on all its interfaces alike.
-		made.Port, made.Encryption = now.Port, now.Encryption
+	activate := in.IsActive != nil && *in.IsActive
+	if current, ok := n.SatelliteAddress(); ok && nic.Port == 0 && activate {
+		// The satellite listens on the same port on all of its interfaces.
+		nic.Port, nic.Encryption = current.Port, current.Encryption
 	}
 	next := *n
 	next.Interfaces = slices.Clone(n.Interfaces)
 	for i := range next.Interfaces {
 		if next.Interfaces[i].Name == old.Name {
-			next.Interfaces[i] = made
+			next.Interfaces[i] = nic
 		}
 	}
-	if in.IsActive != nil && *in.IsActive {
-		if made.Port == 0 {
-			return nil, notAStltConn(made.Name)
+	if activate {
+		if nic.Port == 0 {
+			return nil, notSatelliteConnError(nic.Name)
 		}
-		next.Active = made.Name
+		next.Active = nic.Name
 	}
 	tx.PutNode(&next)
-	return []v1.ApiCallRc{apicall.Modified(describe.InterfaceName(n.Name, made.Name), made.UUID, "Node", n.Name, "NetIf", made.Name)}, nil
+	return []v1.ApiCallRc{apicall.Modified(describe.InterfaceName(n.Name, nic.Name), nic.UUID, "Node", n.Name, "NetIf", nic.Name)}, nil
 }
 
 func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -188,7 +190,7 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if p := n.Props["PrefNic"]; strings.EqualFold(p, old.Name) {
 		return nil, apierror.New(v1.FailInUse, "Net interface '%s' of node '%s' is in use.", old.Name, n.Name).
-			Because("the node's property PrefNic names it").Fix("Change or delete the property first.")
+			Because("the node's property PrefNic refers to it").Fix("Change or delete the property first.")
 	}
 	next := *n
 	next.Interfaces = slices.DeleteFunc(slices.Clone(n.Interfaces), func(i model.NetInterface) bool { return i.Name == old.Name })
@@ -203,8 +205,8 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 		if next.Active == "" && n.Type.HasSatellite() {
 			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNoSatelliteConnectionDefined,
-				Message:    "Node '" + n.Name + "' has no satellite connection any more.",
-				Correction: "Make one with 'node interface create --active'."})
+				Message:    "Node '" + n.Name + "' no longer has a satellite connection.",
+				Correction: "Create a connection with 'node interface create --active'."})
 		}
 	}
 	tx.PutNode(&next)

@@ -1,5 +1,5 @@
-// Package node is the API of nodes: create, modify, delete, lost, restore,
-// evacuate, and their net interfaces. Reconnecting is the link's matter.
+// Package node implements the endpoints for nodes and their network interfaces: create, modify, delete, lost,
+// restore and evacuate. Reconnecting needs the satellite link and is implemented in package rest.
 package node
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Routes lists the calls of the object.
+// Routes returns the node endpoints.
 func Routes() []routes.Route {
 	return append([]routes.Route{
 		{Method: "GET", Path: "/nodes", Read: list},
@@ -34,7 +34,7 @@ func Routes() []routes.Route {
 	}, interfaceRoutes()...)
 }
 
-// Find finds a node by name or answers the fault for a missing one.
+// Find returns the named node, or a not-found error.
 func Find(w *model.World, n string) (*model.Node, error) {
 	if got, ok := w.Nodes.Get(n); ok {
 		return got, nil
@@ -61,17 +61,17 @@ func get(w *model.World, r *routes.Request) (any, error) {
 	return render.Node(w, n), nil
 }
 
-func nodeType(s string) (model.NodeType, error) {
+func parseNodeType(s string) (model.NodeType, error) {
 	switch t := model.NodeType(strings.ToUpper(s)); t {
 	case model.NodeController, model.NodeSatellite, model.NodeCombined, model.NodeAuxiliary:
 		return t, nil
 	case "":
 		return model.NodeSatellite, nil
 	case "REMOTE_SPDK", "EBS_TARGET", "EBS_INIT":
-		return "", apierror.New(v1.FailInvalidNodeType, "A node cannot be given the type '%s'.", s).
+		return "", apierror.New(v1.FailInvalidNodeType, "Cannot set the node type to '%s'.", s).
 			Because("field 'type' names a special node").Fix("Use 'node create-remote-spdk-target' or 'node create-ebs-target'.")
 	}
-	return "", apierror.New(v1.FailInvalidNodeType, "'%s' is no node type.", s).
+	return "", apierror.New(v1.FailInvalidNodeType, "'%s' is not a valid node type.", s).
 		Because("field 'type' has an unknown value").Fix("Use Satellite, Combined, Controller or Auxiliary.")
 }
 
@@ -93,7 +93,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if strings.EqualFold(in.Type, string(model.NodeRemoteSPDK)) {
 		return createSPDK(tx, r, in)
 	}
-	t, err := nodeType(in.Type)
+	t, err := parseNodeType(in.Type)
 	if err != nil {
 		return nil, err
 	}
@@ -104,9 +104,9 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if t.HasSatellite() && n.Active == "" {
 		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "No satellite connection for node '%s'.", in.Name).
 			Because("field 'net_interfaces' has no entry with satellite_port and satellite_encryption_type").
-			Fix("Give the address, the port (3366) and the encryption type (PLAIN) of the satellite.")
+			Fix("Specify the address, the port (3366) and the encryption type (PLAIN) of the satellite.")
 	}
-	if err := checkMachine(tx.World, n); err != nil {
+	if err := checkDuplicateSatellite(tx.World, n); err != nil {
 		return nil, err
 	}
 	if n.Props, _, err = apicall.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
@@ -121,7 +121,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return out, nil
 }
 
-// EnsureDisklessPool gives a node the pool that diskless replicas are in.
+// EnsureDisklessPool creates the default diskless storage pool on a node if it is missing.
 func EnsureDisklessPool(tx *model.Tx, n string) {
 	if _, ok := tx.Pools.Get(n, model.DefaultDisklessPool); !ok {
 		tx.PutPool(&model.Pool{Node: n, Name: model.DefaultDisklessPool, UUID: tx.NewUUID(), Kind: v1.ProviderKindDiskless})
@@ -137,16 +137,16 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next := *n
 	if n.Type.Special() && in.NodeType != "" {
 		return nil, apierror.New(v1.FailInvalidNodeType, "The type of node '%s' cannot be changed.", n.Name).
-			Because("field 'node_type': the node stands for a storage service").Fix("Leave the field out.")
+			Because("field 'node_type': the node represents a storage service").Fix("Omit the field.")
 	}
 	if in.NodeType != "" {
-		if next.Type, err = nodeType(in.NodeType); err != nil {
+		if next.Type, err = parseNodeType(in.NodeType); err != nil {
 			return nil, err
 		}
 	}
 	if next.Type.HasSatellite() && !n.Type.HasSatellite() && next.Active == "" {
 		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "Node '%s' cannot become a %s.", n.Name, strings.ToLower(in.NodeType)).
-			Because("it has no satellite connection").Fix("First make one with 'node interface modify --active'.")
+			Because("it has no satellite connection").Fix("Set up a connection first with 'node interface modify --active'.")
 	}
 	props, msgs, err := apicall.ModifyProps(prop.Node, render.NodeProps(n), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {

@@ -10,15 +10,16 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// warnStayingSnapshots warns of each snapshot on a node that is evacuated: snapshots are not moved.
-func warnStayingSnapshots(tx *model.Tx, node string) {
+// warnRemainingSnapshots warns about each snapshot on a node that is being evacuated, because snapshots are
+// not moved.
+func warnRemainingSnapshots(tx *model.Tx, node string) {
 	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
 		rc := v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, ObjRefs: snapshotRefs(s, node),
-			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' stays on node '%s'.", s.Name, s.Definition, node),
-			Cause:   "An evacuation does not move snapshots. Another node has this snapshot too.",
+			Message: fmt.Sprintf("Snapshot '%s' of resource '%s' remains on node '%s'.", s.Name, s.Definition, node),
+			Cause:   "An evacuation does not move snapshots. Another node also has this snapshot.",
 			Correction: fmt.Sprintf("Delete it on this node with 'snapshot delete %s %s -n %s'.", s.Definition,
 				s.Name, node)}
-		if onlyOn(tx.World, s, node) {
+		if isOnlyOn(tx.World, s, node) {
 			rc.Cause = "An evacuation does not move snapshots, and no other node has the data of this snapshot."
 			options := "--snapshot " + s.Name
 			if replica.UnreplicatedSnapshot(s) != nil {
@@ -32,10 +33,10 @@ func warnStayingSnapshots(tx *model.Tx, node string) {
 	}
 }
 
-// warnLostSnapshots warns of each snapshot whose last replica is on a node that is declared lost.
+// warnLostSnapshots warns about each snapshot whose last replica is on a node that is declared lost.
 func warnLostSnapshots(tx *model.Tx, node string) {
 	for _, s := range snapshotting.LiveOnNode(tx.World, node) {
-		if !onlyOn(tx.World, s, node) {
+		if !isOnlyOn(tx.World, s, node) {
 			continue
 		}
 		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotFound | v1.MaskNode | v1.MaskDelete, ObjRefs: snapshotRefs(s, node),
@@ -46,8 +47,8 @@ func warnLostSnapshots(tx *model.Tx, node string) {
 	}
 }
 
-// onlyOn reports whether no other node has the data that a snapshot has on a node.
-func onlyOn(w *model.World, s *model.SnapshotDefinition, node string) bool {
+// isOnlyOn reports whether no other node has the data that a snapshot has on the given node.
+func isOnlyOn(w *model.World, s *model.SnapshotDefinition, node string) bool {
 	return replica.UnreplicatedSnapshot(s) != nil || !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
 		complete := n.Created != nil && n.Deleting == nil && !w.SnapshotLost(s, n)
 		return complete && model.Key(n.Node) != model.Key(node)

@@ -14,18 +14,20 @@ import (
 
 const (
 	keySPDKHost = "StorDriver/RemoteSpdk/ApiHost"
-	// ebsPool is the storage pool that an EBS target node comes with.
+	// ebsPool is the storage pool that is created with an EBS target node.
 	ebsPool = "EBSPool"
-	// nominalPort is never used; clients show a node without a satellite port as offline.
+	// nominalPort is a placeholder that is never connected to. Clients show a node without a satellite port
+	// as offline.
 	nominalPort = 10000
 )
 
-// createSPDK makes a node for a remote SPDK target. Its net interface is where initiators connect to.
+// createSPDK creates a node for a remote SPDK target. Initiators connect to the address of its network
+// interface.
 func createSPDK(tx *model.Tx, r *routes.Request, in *v1.Node) ([]v1.ApiCallRc, error) {
 	host, err := netip.ParseAddr(in.Props[keySPDKHost])
 	if err != nil {
 		return nil, apierror.New(v1.FailInvalidProp, "A node of type Remote_Spdk needs the address of its target.").
-			Because("property '%s' is missing or no IP address", keySPDKHost).Fix("Give the IP address of the host that runs SPDK's HTTP proxy.")
+			Because("property '%s' is missing or is not an IP address", keySPDKHost).Fix("Specify the IP address of the host that runs SPDK's HTTP proxy.")
 	}
 	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK}
 	if n.Props, _, err = apicall.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
@@ -34,7 +36,7 @@ func createSPDK(tx *model.Tx, r *routes.Request, in *v1.Node) ([]v1.ApiCallRc, e
 	return putSpecial(tx, r, n, host.String()), nil
 }
 
-// createEBS makes a node for the zone of an EBS remote, with its storage pool.
+// createEBS creates a node and its storage pool for the availability zone of an EBS remote.
 func createEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.NodeCreateEbs)
 	if err := checkNew(tx.World, in.Name); err != nil {
@@ -42,8 +44,8 @@ func createEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	remote, ok := tx.Remotes.Get(in.EbsRemoteName)
 	if !ok || remote.Kind != model.RemoteEBS {
-		return nil, apierror.New(v1.FailNotFoundRemote, "There is no EBS remote '%s'.", in.EbsRemoteName).
-			Because("field 'ebs_remote_name' has an unknown value").Fix("Make it with 'remote create ebs'.")
+		return nil, apierror.New(v1.FailNotFoundRemote, "EBS remote '%s' does not exist.", in.EbsRemoteName).
+			Because("field 'ebs_remote_name' has an unknown value").Fix("Create it with 'remote create ebs'.")
 	}
 	out := putSpecial(tx, r, &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeEBSTarget}, "127.0.0.1")
 	if _, ok := tx.PoolDefinitions.Get(ebsPool); !ok {

@@ -15,7 +15,7 @@ import (
 
 func putLinstor(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorRemote)
-	next, created, err := begun(tx, r, in.RemoteName, model.RemoteLinstor)
+	next, created, err := prepareRemote(tx, r, in.RemoteName, model.RemoteLinstor)
 	if err != nil {
 		return nil, err
 	}
@@ -25,160 +25,171 @@ func putLinstor(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 	}
-	if err := take(created, field{"url", address, &next.Endpoint}); err != nil {
+	if err := setFields(created, field{"url", address, &next.Endpoint}); err != nil {
 		return nil, err
 	}
-	if (in.Token != "" || next.Token != "") && readable(next.Endpoint) {
-		return nil, apierror.New(v1.FailInvalidBackupConfig, "The token is not sent to '%s'.", next.Endpoint).
-			Because("whoever is on the way could read it: field 'url' has no https").Fix("Write the address like https://controller.example.com:3371.")
+	if (in.Token != "" || next.Token != "") && isInsecure(next.Endpoint) {
+		return nil, apierror.New(v1.FailInvalidBackupConfig, "Cannot send the token to '%s'.", next.Endpoint).
+			Because("field 'url' does not use https, so the token could be intercepted").Fix("Use an address such as https://controller.example.com:3371.")
 	}
 	if in.Fingerprint != "" {
 		sum, ok := certs.ParseFingerprint(in.Fingerprint)
 		if !ok {
-			return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is no fingerprint of a certificate.", in.Fingerprint).
-				Because("field 'fingerprint' must be a SHA-256 in hexadecimal: 64 digits, also with colons").Fix("'openssl x509 -noout -fingerprint -sha256' prints it.")
+			return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid certificate fingerprint.", in.Fingerprint).
+				Because("field 'fingerprint' must be a SHA-256 hash of 64 hexadecimal digits, optionally separated by colons").Fix("'openssl x509 -noout -fingerprint -sha256' prints it.")
 		}
 		next.Fingerprint = sum
-	} else if in.URL != "" || firstToken(next, in) {
+	} else if in.URL != "" || isFirstToken(next, in) {
 		next.Fingerprint = ""
 	}
-	if err := seal(tx, field{"", in.Passphrase, &next.Passphrase}, field{"", in.Token, &next.Token}); err != nil {
+	if err := setSecrets(tx, field{"", in.Passphrase, &next.Passphrase}, field{"", in.Token, &next.Token}); err != nil {
 		return nil, err
 	}
 	if err := setLimits(next, in.RemoteLimits); err != nil {
 		return nil, err
 	}
-	notes, err := introduce(next, in, r.Other)
+	notes, err := applyProbeResult(next, in, r.Other)
 	if err != nil {
 		return nil, err
 	}
-	if readable(next.Endpoint) {
-		notes = append(notes, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Others on the network can read what is sent to '" + next.Endpoint + "'.",
-			Cause: "Its address has no https, and volumes that are not encrypted are sent as they are.", Correction: "Write the address like https://controller.example.com:3371.",
+	if isInsecure(next.Endpoint) {
+		notes = append(notes, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Other hosts on the network can read the data that is sent to '" + next.Endpoint + "'.",
+			Cause: "The address does not use https, and unencrypted volumes are sent in plain text.", Correction: "Use an address such as https://controller.example.com:3371.",
 			ObjRefs: map[string]string{"Remote": next.Name}})
 	}
-	return append(stored(tx, next, created), notes...), nil
+	return append(putRemote(tx, next, created), notes...), nil
 }
 
-// firstToken tells whether a remote that had no token gets one. The certificate was taken as it was
-// until then; nobody has confirmed it.
-func firstToken(known *model.Remote, in *v1.LinstorRemote) bool {
-	return in.Token != "" && known.Token == ""
+// isFirstToken reports whether a request sets a token on a remote that had none. Until then, the certificate
+// was accepted without confirmation by a user.
+func isFirstToken(existing *model.Remote, in *v1.LinstorRemote) bool {
+	return in.Token != "" && existing.Token == ""
 }
 
-// introduce takes over what the other cluster has said of itself.
-func introduce(next *model.Remote, in *v1.LinstorRemote, other *routes.OtherCluster) ([]v1.ApiCallRc, error) {
+// applyProbeResult stores the identity that the other cluster reported.
+func applyProbeResult(next *model.Remote, in *v1.LinstorRemote, other *routes.OtherCluster) ([]v1.ApiCallRc, error) {
 	next.Cluster = cmp.Or(in.ClusterID, next.Cluster)
 	if other == nil {
 		return nil, nil
 	}
-	if other.Unvouched != "" {
+	if other.UntrustedFingerprint != "" {
 		return []v1.ApiCallRc{{RetCode: v1.MaskWarn, Message: "The token was not sent to the other cluster.",
-			Cause:      "No authority vouches for its certificate, which has the SHA-256 fingerprint " + other.Unvouched,
-			Correction: "Compare it with that of the certificate there. If they are the same, use 'remote modify linstor " + next.Name + " --fingerprint " + other.Unvouched + "'.",
+			Cause:      "Its certificate is not signed by a trusted CA. The SHA-256 fingerprint is " + other.UntrustedFingerprint,
+			Correction: "Compare it with the fingerprint of that cluster's certificate. If they match, use 'remote modify linstor " + next.Name + " --fingerprint " + other.UntrustedFingerprint + "'.",
 			ObjRefs:    map[string]string{"Remote": next.Name}}}, nil
 	}
-	if other.Problem != nil {
-		return []v1.ApiCallRc{{RetCode: v1.MaskWarn, Message: "The other cluster did not say who it is.", Cause: other.Problem.Error(),
-			Correction: "Check its address and its token. Once it answers, repeat this with 'remote modify linstor " + next.Name + "'.", ObjRefs: map[string]string{"Remote": next.Name}}}, nil
+	if other.Err != nil {
+		return []v1.ApiCallRc{{RetCode: v1.MaskWarn, Message: "The other cluster did not report its identity.", Cause: other.Err.Error(),
+			Correction: "Check its address and token. Once it responds, retry with 'remote modify linstor " + next.Name + "'.", ObjRefs: map[string]string{"Remote": next.Name}}}, nil
 	}
 	if in.ClusterID != "" && in.ClusterID != other.ID {
-		return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is another cluster.", next.Endpoint).
-			Because("field 'cluster_id' is '%s', and the controller there says '%s'", in.ClusterID, other.ID).Fix("Leave the id out, or correct the address.")
+		return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is a different cluster.", next.Endpoint).
+			Because("field 'cluster_id' is '%s', but the controller at that address reports '%s'", in.ClusterID, other.ID).Fix("Omit the cluster ID, or correct the address.")
 	}
 	next.Cluster, next.Fingerprint, next.Holdfast = other.ID, other.Fingerprint, other.Holdfast
 	return nil, nil
 }
 
-// meetCluster is the other cluster as it will be reached. What cannot be stored is not tried:
-// Write says why.
-func meetCluster(w *model.World, r *routes.Request) (*routes.OtherCluster, error) {
+// clusterToProbe returns the connection settings of the other cluster as they will be after the request. It
+// returns nil for invalid settings, which Write then reports.
+func clusterToProbe(w *model.World, r *routes.Request) (*routes.OtherCluster, error) {
 	in := r.Body.(*v1.LinstorRemote)
 	sum, ok := certs.ParseFingerprint(in.Fingerprint)
 	if in.Fingerprint != "" && !ok {
 		return nil, nil
 	}
-	out, anew := &routes.OtherCluster{}, in.Fingerprint != "" || in.URL != ""
+	out, resetFingerprint := &routes.OtherCluster{}, in.Fingerprint != "" || in.URL != ""
 	if n := r.Param("remote"); n != "" {
-		known, err := Find(w, n, model.RemoteLinstor)
+		existing, err := Find(w, n, model.RemoteLinstor)
 		if err != nil {
 			return nil, err
 		}
-		if out, err = Cluster(w, known); err != nil && in.Token == "" {
+		if out, err = Cluster(w, existing); err != nil && in.Token == "" {
 			return nil, err
 		}
-		anew = anew || firstToken(known, in)
+		resetFingerprint = resetFingerprint || isFirstToken(existing, in)
 	}
-	if anew {
+	if resetFingerprint {
 		out.Fingerprint = sum
 	}
 	address, err := controllerURL(cmp.Or(in.URL, out.URL))
 	out.URL, out.Token = address, cmp.Or(in.Token, out.Token)
-	if err != nil || out.Token != "" && readable(out.URL) || IsLocal(w, &model.Remote{Endpoint: address, Cluster: cmp.Or(in.ClusterID, out.ID)}) {
+	exposesToken := out.Token != "" && isInsecure(out.URL)
+	if err != nil || exposesToken || IsLocal(w, &model.Remote{Endpoint: address, Cluster: cmp.Or(in.ClusterID, out.ID)}) {
 		return nil, nil
 	}
 	return out, nil
 }
 
-// Cluster gives what is needed to reach the controller of another cluster.
-// FAIL_NOT_FOUND_CRYPT_KEY says that its token cannot be decrypted now.
+// Cluster returns the connection settings for the controller of another cluster. It fails with
+// FAIL_NOT_FOUND_CRYPT_KEY if the token cannot currently be decrypted.
 func Cluster(w *model.World, r *model.Remote) (*routes.OtherCluster, error) {
 	out := &routes.OtherCluster{URL: r.Endpoint, Fingerprint: r.Fingerprint, ID: r.Cluster}
 	if r.Token == "" {
 		return out, nil
 	}
-	k, err := master(w)
+	k, err := masterKey(w)
 	if err == nil {
 		out.Token, err = k.Decrypt(r.Token)
 	}
 	return out, err
 }
 
-// Passphrase is the master passphrase of another cluster, which opens the keys of its encrypted
-// volumes; empty where none was given.
+// Passphrase returns the master passphrase of another cluster, which unlocks the keys of its encrypted
+// volumes, or "" if none is stored.
 func Passphrase(w *model.World, r *model.Remote) (string, error) {
 	if r.Passphrase == "" {
 		return "", nil
 	}
-	k, err := master(w)
+	k, err := masterKey(w)
 	if err != nil {
 		return "", err
 	}
 	return k.Decrypt(r.Passphrase)
 }
 
-// readable tells whether others on the network can read what is sent to an address.
-func readable(address string) bool {
+// isInsecure reports whether other hosts on the network can read the data that is sent to an address.
+func isInsecure(address string) bool {
 	u, err := url.Parse(address)
-	return err == nil && u.Scheme != "https" && !loopback(u)
+	return err == nil && u.Scheme != "https" && !isLoopback(u)
 }
 
-func loopback(u *url.URL) bool {
+func isLoopback(u *url.URL) bool {
 	ip, err := netip.ParseAddr(u.Hostname())
 	return u.Hostname() == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// IsLocal tells whether a remote is this cluster itself, which needs neither network nor token. The
-// id alone does not tell: a cluster that began with a copy of our database has it, too.
+// IsLocal reports whether a remote refers to this cluster, in which case it needs neither a network
+// connection nor a token. The cluster ID alone is not sufficient, because a cluster that was started from a
+// backup of this database has the same ID.
 func IsLocal(w *model.World, r *model.Remote) bool {
 	u, err := url.Parse(r.Endpoint)
-	return r.Name == model.LocalRemote || err == nil && loopback(u) && r.Cluster != "" && r.Cluster == w.Props()["Cluster/LocalID"]
+	sameID := r.Cluster != "" && r.Cluster == w.Props()["Cluster/LocalID"]
+	onThisHost := err == nil && isLoopback(u)
+	return r.Name == model.LocalRemote || (onThisHost && sameID)
 }
 
-// controllerURL completes the address of another cluster's controller.
+// controllerURL validates the address of another cluster's controller and adds the default scheme and port.
 func controllerURL(s string) (string, error) {
 	full := s
 	if !strings.Contains(s, "://") {
 		full = "http://" + s
 	}
 	u, err := url.Parse(full)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		return "", apierror.New(v1.FailInvalidBackupConfig, "'%s' is no address of a controller.", s).
-			Because("field 'url' must be a host name, or a URL with http or https and without a path").Fix("Write it like https://controller.example.com:3371.")
+	if err != nil || !isBaseURL(u) {
+		return "", apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid controller address.", s).
+			Because("field 'url' must be a host name, or a URL with http or https and without a path").Fix("Use an address such as https://controller.example.com:3371.")
 	}
 	if u.Port() == "" {
 		u.Host += map[string]string{"http": ":3370", "https": ":3371"}[u.Scheme]
 	}
 	u.Path = ""
 	return u.String(), nil
+}
+
+// isBaseURL reports whether u is an HTTP or HTTPS URL with a host but no path, query or user.
+func isBaseURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	hasExtras := strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil
+	return isHTTP && u.Hostname() != "" && !hasExtras
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// setLimits takes over the limits that a request gives.
+// setLimits applies the limits that a request specifies.
 func setLimits(next *model.Remote, in v1.RemoteLimits) error {
 	if err := setLimit("max_rate_kib", in.MaxRateKiB, &next.MaxRateKiB); err != nil {
 		return err
@@ -19,7 +19,7 @@ func setLimit(field string, given, to *int32) error {
 		return nil
 	}
 	if *given < 0 {
-		return apierror.New(v1.FailInvalidBackupConfig, "%d is no limit for a remote.", *given).Because("field '%s' is negative", field).Fix("Give a positive number, or 0 for no limit.")
+		return apierror.New(v1.FailInvalidBackupConfig, "%d is not a valid limit for a remote.", *given).Because("field '%s' is negative", field).Fix("Specify a positive number, or 0 for no limit.")
 	}
 	*to = *given
 	return nil
@@ -29,7 +29,7 @@ func limitsOf(r *model.Remote) v1.RemoteLimits {
 	return v1.RemoteLimits{MaxRateKiB: ifSet(r.MaxRateKiB), MaxConcurrent: ifSet(r.MaxConcurrent)}
 }
 
-// ifSet keeps a zero value out of an answer.
+// ifSet returns nil for a zero value, so that it is omitted from the response.
 func ifSet[T comparable](v T) *T {
 	var zero T
 	if v == zero {

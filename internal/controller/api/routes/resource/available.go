@@ -20,8 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// makeAvailable sees to it that a resource can be used on a node, in the cheapest
-// way; repeating it changes nothing.
+// makeAvailable makes a resource usable on a node in the cheapest way. It is idempotent.
 func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in, _ := r.Body.(*v1.ResourceMakeAvailable)
 	if in == nil {
@@ -32,9 +31,9 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if d.Deleting != nil {
-		// A replica that is taken back would keep the definition from going.
+		// Canceling the deletion of a replica would block the deletion of the definition.
 		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
-			Because("its deletion has begun and is not taken back").Fix("Use another one.").Ref("RscDfn", d.Name)
+			Because("a deletion cannot be canceled").Fix("Use another resource definition.").Ref("RscDfn", d.Name)
 	}
 	n, err := node.Find(tx.World, r.Param("node"))
 	if err != nil {
@@ -46,30 +45,30 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	stack := replica.Stack(tx.World, d, requested)
 	if pool := sharedPool(tx.World, d, n); pool != nil {
-		return availableShared(tx, d, pool)
+		return activateShared(tx, d, pool)
 	}
 	if res, ok := tx.Resources.Get(d.Name, r.Param("node")); ok {
-		if rcs, mine, err := availableDiskless(tx, r, d, res, in); mine {
+		if rcs, handled, err := upgradeDiskless(tx, r, d, res, in); handled {
 			return rcs, err
 		}
-		return alreadyThere(tx, d, res, requested)
+		return reuseReplica(tx, d, res, requested)
 	}
 	if model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful && hasDiskful(tx, d.Name) {
 		return replica.Add(tx, replica.Spec{Definition: d.Name, Node: r.Param("node"), Stack: stack, Diskless: model.DRBDDiskless,
 			DRBD: drbdalloc.Request{Ports: intPorts(in.DRBDTCPPorts)}})
 	}
 	if !model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful {
-		if f := elsewhere(tx, d, n.Name); f != nil {
+		if f := checkDataReachable(tx, d, n.Name); f != nil {
 			return nil, f
 		}
 	}
 	out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, r.Param("node"), stack)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
-		// OpenNebula's driver looks for these words and then takes a diskless replica.
+		// OpenNebula's driver matches this text and then falls back to a diskless replica.
 		f.Message = "Autoplacer could not find diskful storage pool on node '" + n.Name + "' for resource '" + d.Name + "'."
 		f.Code = v1.FailNotFoundStoragePool
-		f.Because("%s", whyNot(r, n.Name)).
-			Fix("Mend that, create a storage pool on the node, or make the resource available on another node.")
+		f.Because("%s", poolRejections(r, n.Name)).
+			Fix("Fix the cause, create a storage pool on the node, or make the resource available on another node.")
 		return nil, f.WithStatus(500)
 	}
 	if err != nil {
@@ -78,35 +77,35 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return out, drbdalloc.SetPorts(tx, d.Name, r.Param("node"), intPorts(in.DRBDTCPPorts))
 }
 
-// elsewhere refuses a volume whose data is on other nodes, and which no layer brings here: a new
-// replica would be empty, and whoever asked for the volume would take it for the data.
-func elsewhere(tx *model.Tx, d *model.Definition, here string) *apierror.Error {
-	var on []string
+// checkDataReachable rejects a request for an unreplicated resource whose data is on other nodes. A new
+// replica would be empty, and the client would mistake it for the existing data.
+func checkDataReachable(tx *model.Tx, d *model.Definition, nodeName string) *apierror.Error {
+	var dataNodes []string
 	for res := range tx.Resources.Under(d.Name) {
 		if res.Diskless == model.Diskful && res.Deleting == nil && len(res.Volumes) > 0 {
-			on = append(on, res.Node)
+			dataNodes = append(dataNodes, res.Node)
 		}
 	}
-	if len(on) == 0 {
+	if len(dataNodes) == 0 {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' cannot be made available on node '%s'.", d.Name, here).
-		Because("its data is on %s, and without DRBD nothing brings it to another node", strings.Join(on, ", ")).
-		Fix("Use it there. For a new, empty replica use 'resource create %s %s'.", here, d.Name).Ref("RscDfn", d.Name).Ref("Node", here)
+	return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' cannot be made available on node '%s'.", d.Name, nodeName).
+		Because("its data is on %s and cannot be reached from another node without DRBD", strings.Join(dataNodes, ", ")).
+		Fix("Use the resource on a node that has its data. To create a new, empty replica, use 'resource create %s %s'.", nodeName, d.Name).Ref("RscDfn", d.Name).Ref("Node", nodeName)
 }
 
-// whyNot says what is wrong with each storage pool of a node, out of the verdicts.
-func whyNot(r *routes.Request, n string) string {
-	var why []string
+// poolRejections returns the reasons why the placer rejected the storage pools of a node.
+func poolRejections(r *routes.Request, n string) string {
+	var reasons []string
 	for _, v := range r.Placements.Rows() {
 		if v.NodeName == n && v.ProviderKind != v1.ProviderKindDiskless && v.Decision == placer.Rejected {
-			why = append(why, "pool '"+v.StoragePool+"': "+v.Reason)
+			reasons = append(reasons, "pool '"+v.StoragePool+"': "+v.Reason)
 		}
 	}
-	if len(why) == 0 {
+	if len(reasons) == 0 {
 		return "the node has no storage pool for diskful resources"
 	}
-	return strings.Join(why, "; ")
+	return strings.Join(reasons, "; ")
 }
 
 func hasDiskful(tx *model.Tx, definition string) bool {
@@ -118,18 +117,18 @@ func hasDiskful(tx *model.Tx, definition string) bool {
 	return false
 }
 
-func alreadyThere(tx *model.Tx, d *model.Definition, res *model.Resource, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+func reuseReplica(tx *model.Tx, d *model.Definition, res *model.Resource, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
 	if len(requested) > 0 && !slices.Equal(requested, res.Stack) {
-		return nil, apierror.New(v1.FailInvalidLayerStack, "Resource '%s' is on node '%s' with another layer stack.", d.Name, res.Node).
-			Because("it has %v, wanted is %v", res.Stack, requested).Fix("Leave out the layer list.")
+		return nil, apierror.New(v1.FailInvalidLayerStack, "Resource '%s' exists on node '%s' with a different layer stack.", d.Name, res.Node).
+			Because("it has %v, but %v was requested", res.Stack, requested).Fix("Omit the layer list.")
 	}
 	if res.Deleting != nil {
-		back, err := replica.CancelDeletion(tx, d, res)
+		restored, err := replica.CancelDeletion(tx, d, res)
 		if err != nil {
 			return nil, err
 		}
-		back.Inactive = false
-		tx.PutResource(back)
+		restored.Inactive = false
+		tx.PutResource(restored)
 	} else if res.Inactive {
 		next := *res
 		next.Inactive = false
@@ -152,29 +151,31 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	if err != nil {
 		return nil, err
 	}
-	if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && inactive && st.InUse != nil && *st.InUse {
+	st, ok := tx.ResourceStatus.Get(d.Name, res.Node)
+	inUse := ok && st.InUse != nil && *st.InUse
+	if inactive && inUse {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-			Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if res.Inactive == inactive {
-		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "The "+describe.ResourceName(d.Name, res.Node)+" is already as wanted.")}, nil
+		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "The "+describe.ResourceName(d.Name, res.Node)+" is already in the requested state.")}, nil
 	}
 	if other := sharedpool.ActiveSibling(tx.World, res); other != nil && !inactive {
-		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed, "Resource '%s' on node '%s' is not activated.", d.Name, res.Node).
-			Because("node '%s' has the same volumes active", other.Node).Fix("Deactivate it there first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
+		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed, "Cannot activate resource '%s' on node '%s'.", d.Name, res.Node).
+			Because("the same volumes are active on node '%s'", other.Node).Fix("Deactivate it on that node first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
 	}
 	if inactive && replica.IsDeletionBlocked(tx.World, res) {
-		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is not deactivated.", d.Name, res.Node).
-			Because("its deletion waits until another replica has its data, and one that is inactive gives none").
-			Fix("Bring its node and those of the other replicas together; the deletion then goes on by itself. 'explain resource %s' says what it waits for.", d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
+		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
+			Because("its deletion is waiting for another replica to receive its data, and an inactive replica cannot send data").
+			Fix("Restore the connection between its node and the nodes of the other replicas; the deletion then continues automatically. 'explain resource %s' shows what it is waiting for.", d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
-	if tied := replica.NodesNeedingVote(tx.World, res); inactive && len(tied) > 0 {
-		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is not deactivated.", d.Name, res.Node).
-			Because("another diskful replica is disconnected or its node is offline, and without this vote these nodes would lose the quorum: %s", strings.Join(tied, ", ")).
-			Fix("Bring the other node with a disk back first, or use 'node lost' for one that will never come back.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+	if dependents := replica.NodesNeedingVote(tx.World, res); inactive && len(dependents) > 0 {
+		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
+			Because("another diskful replica is disconnected or its node is offline, and without this vote these nodes would lose quorum: %s", strings.Join(dependents, ", ")).
+			Fix("Bring the other diskful node online first, or use 'node lost' if it is permanently lost.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if inactive && res.DRBD != nil {
-		warnOnlyGood(tx, d, res)
+		warnLastUpToDate(tx, d, res)
 	}
 	next := *res
 	next.Inactive = inactive
@@ -182,29 +183,35 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	return []v1.ApiCallRc{apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
 }
 
-// availableDiskless makes a replica without a disk usable as asked for: with a disk,
-// or at least as more than a tiebreaker. It tells whether it was its matter.
-func availableDiskless(tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable) ([]v1.ApiCallRc, bool, error) {
-	if res.Deleting != nil || res.Inactive || res.Diskless == model.Diskful || !model.HasLayer(res.Stack, v1.LayerTypeDrbd) || len(in.LayerList) > 0 {
+// upgradeDiskless handles make-available for an existing diskless replica. It adds a disk if the request asks
+// for one, and otherwise turns a tiebreaker into a regular diskless replica. It reports whether it handled
+// the request.
+func upgradeDiskless(tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable) ([]v1.ApiCallRc, bool, error) {
+	if !isDisklessDRBD(res) || res.Inactive || len(in.LayerList) > 0 {
 		return nil, false, nil
 	}
 	switch {
 	case in.Diskful && replica.IsAddingDisk(res):
-		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is getting its disk.")}, true, nil
+		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already becoming diskful.")}, true, nil
 	case in.Diskful:
 		out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, res.Node, nil)
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
 			f.Code = v1.FailNotFoundStoragePool
-			f.Because("%s", whyNot(r, res.Node)).Fix("Mend that, or use the resource without a disk.")
+			f.Because("%s", poolRejections(r, res.Node)).Fix("Fix the cause, or use a diskless replica.")
 			return nil, true, f.WithStatus(500)
 		}
-		if now, ok := tx.Resources.Get(d.Name, res.Node); ok && err == nil && replica.IsAddingDisk(now) {
-			replica.SetProp(tx, now, replica.KeyDiskfulBy, replica.ByMakeAvailable)
+		if updated, ok := tx.Resources.Get(d.Name, res.Node); ok && err == nil && replica.IsAddingDisk(updated) {
+			replica.SetProp(tx, updated, replica.KeyDiskfulBy, replica.ByMakeAvailable)
 		}
 		return out, true, err
 	case res.Diskless == model.Tiebreaker:
-		rcs, mine, err := onDiskless(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless})
-		return rcs, mine, err
+		rcs, handled, err := createOnDiskless(tx, d, replica.Spec{Node: res.Node, Diskless: model.DRBDDiskless})
+		return rcs, handled, err
 	}
 	return nil, false, nil
+}
+
+// isDisklessDRBD reports whether res is a diskless DRBD replica that is not being deleted.
+func isDisklessDRBD(res *model.Resource) bool {
+	return res.Deleting == nil && res.Diskless != model.Diskful && model.HasLayer(res.Stack, v1.LayerTypeDrbd)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkTarget refuses to delete an NVMe target whose volumes other nodes go on using.
-func checkTarget(w *model.World, res *model.Resource) error {
+// checkNVMeTarget rejects the deletion of an NVMe target whose volumes other nodes still use.
+func checkNVMeTarget(w *model.World, res *model.Resource) error {
 	var users []string
 	for _, node := range desired.Initiators(w, res) {
 		if r, ok := w.Resources.Get(res.Definition, node); ok && r.Deleting == nil {
@@ -22,6 +22,6 @@ func checkTarget(w *model.World, res *model.Resource) error {
 	}
 	return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is the NVMe target of other nodes.", res.Definition, res.Node).
 		Because("its volumes are used by the initiators on %s", strings.Join(users, ", ")).
-		Fix("Delete the resource there first, or delete the whole definition with 'resource-definition delete %s'.", res.Definition).
+		Fix("Delete the resource on those nodes first, or delete the entire resource definition with 'resource-definition delete %s'.", res.Definition).
 		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
 }

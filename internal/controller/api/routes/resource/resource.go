@@ -1,4 +1,5 @@
-// Package resource is the API of resources and their volumes: replicas on nodes.
+// Package resource implements the endpoints for resources and their volumes. In the API, a resource is the
+// replica of a resource definition on one node.
 package resource
 
 import (
@@ -22,7 +23,7 @@ import (
 
 const path = "/resource-definitions/{resource}"
 
-// Routes lists the calls of the objects.
+// Routes returns the resource and volume endpoints.
 func Routes() []routes.Route {
 	const mask, rsc = v1.MaskResource, path + "/resources"
 	return append([]routes.Route{
@@ -75,7 +76,7 @@ func get(w *model.World, r *routes.Request) (any, error) {
 func createMany(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*[]v1.ResourceCreate)
 	if len(in) == 0 {
-		return nil, apierror.New(v1.FailInvalidRequest, "The request names no resource.").
+		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no resource.").
 			Because("the body is an empty list").Fix(`Send [{"resource":{"node_name":"…"}}].`)
 	}
 	var out []v1.ApiCallRc
@@ -107,44 +108,44 @@ func create(tx *model.Tx, r *routes.Request, node string, in v1.ResourceCreate) 
 		return nil, err
 	}
 	if node == "" {
-		return nil, apierror.New(v1.FailInvalidNodeName, "The request names no node.").
-			Because("field 'resource.node_name' is missing").Fix("Name the node that the resource shall be on.")
+		return nil, apierror.New(v1.FailInvalidNodeName, "The request specifies no node.").
+			Because("field 'resource.node_name' is missing").Fix("Specify the node on which to create the resource.")
 	}
 	requested, warnings, err := definition.CheckStack(in.LayerList)
 	if err != nil {
 		return nil, err
 	}
-	nr := replica.Spec{Definition: d.Name, Node: node, Stack: replica.Stack(tx.World, d, requested)}
-	nr.Inactive = in.Active != nil && !*in.Active
-	if nr.DRBD, err = drbdRequest(&in, nr.Stack); err != nil {
+	spec := replica.Spec{Definition: d.Name, Node: node, Stack: replica.Stack(tx.World, d, requested)}
+	spec.Inactive = in.Active != nil && !*in.Active
+	if spec.DRBD, err = drbdRequest(&in, spec.Stack); err != nil {
 		return nil, err
 	}
 	if in.Resource != nil {
-		nr.Inactive = nr.Inactive || definition.HasFlag(in.Resource.Flags, "INACTIVE")
-		nr.EBSInitiator = definition.HasFlag(in.Resource.Flags, "EBS_INITIATOR")
-		if nr.Diskless, err = disklessness(in.Resource.Flags, nr.Stack); err != nil {
+		spec.Inactive = spec.Inactive || definition.HasFlag(in.Resource.Flags, "INACTIVE")
+		spec.EBSInitiator = definition.HasFlag(in.Resource.Flags, "EBS_INITIATOR")
+		if spec.Diskless, err = parseDisklessFlags(in.Resource.Flags, spec.Stack); err != nil {
 			return nil, err
 		}
-		if nr.Props, _, err = apicall.ModifyProps(prop.Resource, nil, in.Resource.Props, nil, nil); err != nil {
+		if spec.Props, _, err = apicall.ModifyProps(prop.Resource, nil, in.Resource.Props, nil, nil); err != nil {
 			return nil, err
 		}
 	}
-	implyService(tx.World, &nr, len(requested)+len(d.Stack) > 0)
-	if in.DRBDClient && nr.Diskless == model.Diskful {
-		nr.Diskless = model.DRBDDiskless
+	applyServiceDefaults(tx.World, &spec, len(requested)+len(d.Stack) > 0)
+	if in.DRBDClient && spec.Diskless == model.Diskful {
+		spec.Diskless = model.DRBDDiskless
 	}
-	if rcs, mine, err := onDiskless(tx, d, nr); mine {
+	if rcs, handled, err := createOnDiskless(tx, d, spec); handled {
 		return append(rcs, warnings...), err
 	}
-	rcs, err := placement.AddManually(tx, d, nr)
+	rcs, err := placement.AddManually(tx, d, spec)
 	if err != nil {
 		return rcs, err
 	}
 	return slices.Concat(rcs, warnings, placement.SurplusNotice(tx, d.Name)), nil
 }
 
-// disklessness translates the flags that clients send, old and new ones.
-func disklessness(flags []string, stack []v1.LayerType) (model.DisklessKind, error) {
+// parseDisklessFlags converts the current and the legacy flags that clients send to a DisklessKind.
+func parseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKind, error) {
 	out := model.Diskful
 	for _, f := range flags {
 		switch strings.ToUpper(f) {
@@ -154,11 +155,11 @@ func disklessness(flags []string, stack []v1.LayerType) (model.DisklessKind, err
 			} else if out == model.Diskful && model.HasLayer(stack, v1.LayerTypeNvme) {
 				out = model.NVMeInitiator
 			} else if out == model.Diskful {
-				return out, noDiskless()
+				return out, disklessUnsupportedError()
 			}
 		case "DRBD_DISKLESS":
 			if !model.HasLayer(stack, v1.LayerTypeDrbd) {
-				return out, noDiskless()
+				return out, disklessUnsupportedError()
 			}
 			out = model.DRBDDiskless
 		case "TIE_BREAKER":
@@ -167,16 +168,16 @@ func disklessness(flags []string, stack []v1.LayerType) (model.DisklessKind, err
 			out = model.NVMeInitiator
 		case "INACTIVE", "EBS_INITIATOR":
 		default:
-			return out, apierror.New(v1.FailInvalidRequest, "'%s' is no flag for a new resource.", f).
-				Because("field 'resource.flags' has an unknown value").Fix("Use DISKLESS, DRBD_DISKLESS or NVME_INITIATOR, or leave it out.")
+			return out, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid flag for a new resource.", f).
+				Because("field 'resource.flags' has an unknown value").Fix("Use DISKLESS, DRBD_DISKLESS or NVME_INITIATOR, or omit the field.")
 		}
 	}
 	return out, nil
 }
 
-func noDiskless() *apierror.Error {
-	return apierror.New(v1.FailInvalidLayerStack, "A diskless resource is not possible here.").
-		Because("its layer stack has no layer that reaches the data over the network").
+func disklessUnsupportedError() *apierror.Error {
+	return apierror.New(v1.FailInvalidLayerStack, "Cannot create a diskless resource.").
+		Because("its layer stack has no layer that accesses the data over the network").
 		Fix("Use a stack with DRBD or NVME, or create a diskful resource.")
 }
 
@@ -196,7 +197,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
 }
 
-// remove marks a replica for deletion; its satellite's report takes it away.
+// remove marks a replica for deletion. The record is removed when its satellite reports that the replica is
+// deleted.
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
 	if err != nil {
@@ -209,23 +211,25 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if !ok {
 		return []v1.ApiCallRc{apicall.Missing(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node", r.Param("node"))}, nil
 	}
-	if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && tx.Online(res.Node) {
+	st, ok := tx.ResourceStatus.Get(d.Name, res.Node)
+	inUse := ok && st.InUse != nil && *st.InUse
+	if inUse && tx.Online(res.Node) {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-			Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
-	if err := checkLast(tx, d, res); err != nil {
+	if err := checkLastDisk(tx, d, res); err != nil {
 		return nil, err
 	}
 	if s := snapshotting.BlockingDeletion(tx.World, res); s != nil {
-		return nil, apierror.New(v1.FailExistsSnapshot, "Resource '%s' on node '%s' has snapshots and is not deleted.", d.Name, res.Node).
+		return nil, apierror.New(v1.FailExistsSnapshot, "Resource '%s' on node '%s' has snapshots and cannot be deleted.", d.Name, res.Node).
 			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete", s.Name, snapshotting.KeyDeleteStrategy).
-			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Or set %s of the resource definition to Dynamic: the volume is then put aside until the snapshot is deleted.",
+			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Alternatively, set %s on the resource definition to Dynamic, which keeps the volume under another name until the snapshot is deleted.",
 				res.Node, d.Name, s.Name, snapshotting.KeyDeleteStrategy).Ref("RscDfn", d.Name).Ref("Node", res.Node).Ref("Snapshot", s.Name)
 	}
-	if err := checkTarget(tx.World, res); err != nil {
+	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
 	}
-	out, kept := dropTiebreaker(tx, d, res, r.Bool("keep_tiebreaker", false))
+	out, kept := updateAutoTiebreaker(tx, d, res, r.Bool("keep_tiebreaker", false))
 	if kept {
 		return out, nil
 	}

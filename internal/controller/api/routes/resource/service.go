@@ -7,20 +7,22 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// implyService fills in the pool and the layers that a replica at a storage service has anyway.
-func implyService(w *model.World, nr *replica.Spec, layersGiven bool) {
-	named := nr.Props[model.KeyPool]
-	for p := range w.Pools.Under(nr.Node) {
-		row := capability.Of(p.Kind)
-		implied := named == "" && (row.NodeType != "" || nr.EBSInitiator && p.Kind == v1.ProviderKindEbsInit)
-		if !implied && model.Key(named) != model.Key(p.Name) {
+// applyServiceDefaults sets the storage pool and the layers that are implied for a replica on a storage
+// service.
+func applyServiceDefaults(w *model.World, spec *replica.Spec, layersGiven bool) {
+	requested := spec.Props[model.KeyPool]
+	for p := range w.Pools.Under(spec.Node) {
+		caps := capability.Of(p.Kind)
+		ebsInitiator := spec.EBSInitiator && p.Kind == v1.ProviderKindEbsInit
+		implied := requested == "" && (caps.NodeType != "" || ebsInitiator)
+		if !implied && model.Key(requested) != model.Key(p.Name) {
 			continue
 		}
 		if implied {
-			nr.Pool = p.Name
+			spec.Pool = p.Name
 		}
-		if nr.ServiceProvidesLayers = row.Stack != nil; nr.ServiceProvidesLayers && !layersGiven {
-			nr.Stack = row.Stack
+		if spec.ServiceProvidesLayers = caps.Stack != nil; spec.ServiceProvidesLayers && !layersGiven {
+			spec.Stack = caps.Stack
 		}
 		return
 	}

@@ -8,20 +8,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// sharedPool is the pool by which a node reaches the volumes that a definition has in a shared space; nil for none.
+// sharedPool returns the storage pool through which a node can access the volumes that a resource has in a
+// shared space, or nil.
 func sharedPool(w *model.World, d *model.Definition, n *model.Node) *model.Pool {
-	own, has := w.Resources.Get(d.Name, n.Name)
+	local, exists := w.Resources.Get(d.Name, n.Name)
 	for p := range w.Pools.Under(n.Name) {
 		owner := sharedpool.Owner(w, d.Name, p.SharedSpace)
-		if owner != nil && len(owner.Stack) == 1 && (!has || sharedpool.Space(w, own) == p.SharedSpace) {
+		storageOnly := owner != nil && len(owner.Stack) == 1
+		if storageOnly && (!exists || sharedpool.Space(w, local) == p.SharedSpace) {
 			return p
 		}
 	}
 	return nil
 }
 
-// availableShared activates a resource on the node of a shared pool, and deactivates it where it was active.
-func availableShared(tx *model.Tx, d *model.Definition, p *model.Pool) ([]v1.ApiCallRc, error) {
+// activateShared activates a resource on the node of a shared pool and deactivates it on the node where it
+// was active.
+func activateShared(tx *model.Tx, d *model.Definition, p *model.Pool) ([]v1.ApiCallRc, error) {
 	if _, err := replica.Add(tx, replica.Spec{Definition: d.Name, Node: p.Node, Pool: p.Name, Stack: []v1.LayerType{v1.LayerTypeStorage}}); err != nil {
 		return nil, err
 	}
@@ -29,11 +32,11 @@ func availableShared(tx *model.Tx, d *model.Definition, p *model.Pool) ([]v1.Api
 	if other := sharedpool.ActiveSibling(tx.World, res); other != nil {
 		if replica.IsInUse(tx.World, other) && tx.Online(other.Node) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, other.Node).
-				Because("its device is open, and a shared volume is active on a single node").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", other.Node)
+				Because("its device is open, and a shared volume can be active on only one node").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", other.Node)
 		}
 		next := *other
 		next.Inactive = true
 		tx.PutResource(&next)
 	}
-	return alreadyThere(tx, d, res, nil)
+	return reuseReplica(tx, d, res, nil)
 }

@@ -9,23 +9,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// onDiskless answers a request for a replica where there is one without a disk: a
-// tiebreaker loses its mark, and a disk is made if one is asked for. It tells whether
-// it was its matter.
-func onDiskless(tx *model.Tx, d *model.Definition, nr replica.Spec) ([]v1.ApiCallRc, bool, error) {
-	res, ok := tx.Resources.Get(d.Name, nr.Node)
-	if !ok || res.Deleting != nil || res.Diskless == model.Diskful || !model.HasLayer(res.Stack, v1.LayerTypeDrbd) {
+// createOnDiskless handles a create request for a node that already has a diskless replica. A tiebreaker
+// becomes a regular diskless replica, and a disk is added if the request asks for one. It reports whether it
+// handled the request.
+func createOnDiskless(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v1.ApiCallRc, bool, error) {
+	res, ok := tx.Resources.Get(d.Name, spec.Node)
+	if !ok || !isDisklessDRBD(res) {
 		return nil, false, nil
 	}
-	diskful := nr.Diskless == model.Diskful
-	if !diskful && (res.Diskless != model.Tiebreaker || nr.Diskless == model.Tiebreaker) {
+	diskful := spec.Diskless == model.Diskful
+	if !diskful && (res.Diskless != model.Tiebreaker || spec.Diskless == model.Tiebreaker) {
 		return nil, false, nil
 	}
-	_, why := drbd.CreateOnTiebreaker(d.Name, res.Node, diskful)
+	_, message := drbd.CreateOnTiebreaker(d.Name, res.Node, diskful)
 	if diskful {
-		pool := nr.Pool
+		pool := spec.Pool
 		if pool == "" {
-			pool = nr.Props[replica.KeyPool]
+			pool = spec.Props[replica.KeyPool]
 		}
 		rcs, err := placement.AddDisk(tx, d, res, replica.Disk{Pool: pool, By: replica.ByUser})
 		return rcs, true, err
@@ -33,19 +33,18 @@ func onDiskless(tx *model.Tx, d *model.Definition, nr replica.Spec) ([]v1.ApiCal
 	next := *res
 	next.Diskless = model.DRBDDiskless
 	tx.PutResource(&next)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: why, ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}}, true, nil
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: message, ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}}, true, nil
 }
 
-// dropTiebreaker notes what the deletion of a replica by a user means for tiebreakers:
-// without keep_tiebreaker, deleting one means that there shall be none. It tells
-// whether the replica stays.
-func dropTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
+// updateAutoTiebreaker updates the automatic tiebreaker setting when a user deletes a replica. Deleting a
+// tiebreaker without keep_tiebreaker disables automatic tiebreakers. It reports whether the replica is kept.
+func updateAutoTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
 	if !replica.IsReplicated(d) || !keep && res.Diskless != model.Tiebreaker {
 		return nil, false
 	}
-	got := drbd.DeleteTiebreaker(d.Name, res.Node, keep)
+	decision := drbd.DeleteTiebreaker(d.Name, res.Node, keep)
 	value := "False"
-	if got.AutoTiebreaker {
+	if decision.AutoTiebreaker {
 		value = "True"
 	}
 	var out []v1.ApiCallRc
@@ -55,10 +54,10 @@ func dropTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep
 		tx.PutDefinition(&next)
 		out = append(out, v1.ApiCallRc{RetCode: v1.InfoPropSet | v1.MaskResourceDefinition | v1.MaskModify,
 			Message: "Property '" + replica.KeyTiebreaker + "' of resource definition '" + d.Name + "' is set to " + value + ".",
-			Cause:   got.Reason, ObjRefs: map[string]string{"RscDfn": d.Name}})
+			Cause:   decision.Reason, ObjRefs: map[string]string{"RscDfn": d.Name}})
 	}
-	if got.Keep && res.Diskless == model.Tiebreaker {
-		return append(out, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is kept as tiebreaker.",
+	if decision.Keep && res.Diskless == model.Tiebreaker {
+		return append(out, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is kept as a tiebreaker.",
 			ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node}}), true
 	}
 	return out, false

@@ -33,7 +33,7 @@ func toggleRoutes() []routes.Route {
 	}
 }
 
-// toggleDisk is the call that names what it wants in its body.
+// toggleDisk handles the toggle-disk endpoint that takes the operation in its body.
 func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in, _ := r.Body.(*v1.ToggleDiskRequest)
 	if in == nil {
@@ -43,7 +43,7 @@ func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if op == "INTO_DRBD_DISKFUL" {
 		return intoDiskful(tx, r, replica.Disk{Pool: in.StoragePool, MigrateFrom: in.MigrateFrom, By: replica.ByUser}, in.LayerList)
 	}
-	d, res, err := toggled(tx.World, r)
+	d, res, err := findToggleable(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
@@ -51,11 +51,11 @@ func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	case "INTO_DRBD_DISKLESS", "INTO_DRBD_CLIENT":
 		if in.MigrateFrom != "" {
 			return nil, apierror.New(v1.FailInvalidRequest, "A disk cannot be migrated to a diskless resource.").
-				Because("field 'migrate_from' goes with operation INTO_DRBD_DISKFUL only").Fix("Leave it out.")
+				Because("field 'migrate_from' is valid only with operation INTO_DRBD_DISKFUL").Fix("Omit the field.")
 		}
 		return removeDisk(tx, d, res, in.StoragePool, op == "INTO_DRBD_CLIENT")
 	default:
-		return nil, apierror.New(v1.FailInvalidRequest, "'%s' is no way to toggle a disk.", in.Operation).
+		return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid toggle-disk operation.", in.Operation).
 			Because("field 'operation' is missing or has an unknown value").
 			Fix("Use INTO_DRBD_DISKFUL, INTO_DRBD_DISKLESS or INTO_DRBD_CLIENT.")
 	}
@@ -69,20 +69,21 @@ func toDiskful(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return intoDiskful(tx, r, replica.Disk{Pool: r.Param("pool"), MigrateFrom: r.Param("from"), By: replica.ByUser}, in.LayerList)
 }
 
-// intoDiskful gives the node of a call a disk. A migration needs no replica there before.
+// intoDiskful adds a disk on the node in a request. For a migration, the node does not need an existing
+// replica.
 func intoDiskful(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
-	if _, there := tx.Resources.Get(r.Param("resource"), r.Param("node")); !there && disk.MigrateFrom != "" {
-		return migrateAnew(tx, r, disk, layers)
+	if _, exists := tx.Resources.Get(r.Param("resource"), r.Param("node")); !exists && disk.MigrateFrom != "" {
+		return migrateToNewReplica(tx, r, disk, layers)
 	}
-	d, res, err := toggled(tx.World, r)
+	d, res, err := findToggleable(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
 	return addDisk(tx, d, res, disk, layers)
 }
 
-// migrateAnew moves a disk to a node that has no replica yet.
-func migrateAnew(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
+// migrateToNewReplica moves a disk to a node that has no replica yet.
+func migrateToNewReplica(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -105,25 +106,25 @@ func migrateAnew(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1
 	if err != nil {
 		return nil, err
 	}
-	out[0].Details = replacedLater(from)
+	out[0].Details = migrationNotice(from)
 	return append(out, warnings...), nil
 }
 
-func replacedLater(from string) string {
-	return "The replica on node '" + from + "' is deleted once this one is up to date and that one is unused."
+func migrationNotice(from string) string {
+	return "The replica on node '" + from + "' will be deleted once the new replica is up to date and the old replica is not in use."
 }
 
 func toDiskless(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	d, res, err := toggled(tx.World, r)
+	d, res, err := findToggleable(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
 	return removeDisk(tx, d, res, r.Param("pool"), false)
 }
 
-// toggled finds the replica and refuses what needs replication: without it, taking a
-// disk away would take the data away.
-func toggled(w *model.World, r *routes.Request) (*model.Definition, *model.Resource, error) {
+// findToggleable returns the replica in a request and checks that its disk can be toggled. That requires
+// replication, because removing the disk would otherwise destroy the data.
+func findToggleable(w *model.World, r *routes.Request) (*model.Definition, *model.Resource, error) {
 	d, res, err := find(w, r)
 	if err != nil {
 		return nil, nil, err
@@ -132,23 +133,23 @@ func toggled(w *model.World, r *routes.Request) (*model.Definition, *model.Resou
 }
 
 func checkToggle(d *model.Definition, res *model.Resource) error {
-	refuse := func(code v1.Code, cause, fix string) error {
+	reject := func(code v1.Code, cause, fix string) error {
 		return apierror.New(code, "The disk of resource '%s' on node '%s' cannot be toggled.", d.Name, res.Node).
 			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	switch {
 	case !model.HasLayer(res.Stack, v1.LayerTypeDrbd):
-		return refuse(v1.FailInvalidLayerStack, "its layer stack has no DRBD: without replication the data would be lost",
+		return reject(v1.FailInvalidLayerStack, "its layer stack has no DRBD: without replication the data would be lost",
 			"Create another resource and copy the data.")
 	case d.Deleting != nil || res.Deleting != nil:
-		return refuse(v1.FailInUse, "it is being deleted", "Create it again when it is gone, or take the deletion back with 'resource make-available'.")
+		return reject(v1.FailInUse, "it is being deleted", "Create it again after the deletion, or cancel the deletion with 'resource make-available'.")
 	case res.Inactive:
-		return refuse(v1.FailInvalidResourceState, "it is inactive, so DRBD is not running", "Use 'resource activate' first.")
+		return reject(v1.FailInvalidResourceState, "it is inactive, so DRBD is not running", "Use 'resource activate' first.")
 	}
 	return nil
 }
 
-// addDisk gives a replica a disk, or takes back that it loses its one.
+// addDisk adds a disk to a replica, or cancels the removal of its disk.
 func addDisk(tx *model.Tx, d *model.Definition, res *model.Resource, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
 	stack, warnings, err := definition.CheckStack(layers)
 	if err != nil {
@@ -163,42 +164,42 @@ func addDisk(tx *model.Tx, d *model.Definition, res *model.Resource, disk replic
 		disk.MigrateFrom = from
 	}
 	if replica.HasActiveDisk(res) || res.Toggle == model.ToggleRemoveRequested {
-		// Its storage is there and stays where it is.
-		if err := sameDisk(tx.World, d, res, disk.Pool); err != nil {
+		// The storage already exists and stays in its pool.
+		if err := checkSamePool(tx.World, d, res, disk.Pool); err != nil {
 			return nil, err
 		}
 	}
 	if replica.HasActiveDisk(res) {
-		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" has a disk already.")}, nil
+		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" already has a disk.")}, nil
 	}
 	out, err := placement.AddDisk(tx, d, res, disk)
 	if err != nil {
 		return nil, err
 	}
 	if disk.MigrateFrom != "" {
-		out[0].Details = replacedLater(disk.MigrateFrom)
+		out[0].Details = migrationNotice(disk.MigrateFrom)
 	}
 	return append(out, warnings...), nil
 }
 
-// sameDisk refuses a storage pool that is not the one of the disk that a replica has.
-func sameDisk(w *model.World, d *model.Definition, res *model.Resource, pool string) error {
+// checkSamePool rejects a storage pool other than the pool that contains the replica's disk.
+func checkSamePool(w *model.World, d *model.Definition, res *model.Resource, pool string) error {
 	if pool == "" {
 		return nil
 	}
 	p, ok := w.Pools.Get(res.Node, pool)
 	if !ok {
 		return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool).
-			Fix("Leave the storage pool out, for the replica has a disk, or name the one of its disk; 'storage-pool list -n %s' shows those of the node.", res.Node)
+			Fix("The replica already has a disk, so omit the storage pool or specify the pool of that disk; 'storage-pool list -n %s' shows the pools of the node.", res.Node)
 	}
 	for _, v := range res.Volumes {
 		vd, defined := d.Volume(v.Number)
 		if !defined || vd.Deleting != nil || model.Key(v.Pool) == model.Key(p.Name) {
 			continue
 		}
-		return apierror.New(v1.FailInvalidStoragePoolName, "Resource '%s' on node '%s' has its disk in another storage pool than '%s'.", d.Name, res.Node, p.Name).
-			Because("volume %d is in storage pool '%s', and the call names '%s'; a disk is not moved between the pools of a node", v.Number, v.Pool, p.Name).
-			Fix("Name pool '%s', or none. To move the data, take the disk away first ('resource toggle-disk %s %s --diskless') while another replica is up to date, then repeat the command.", v.Pool, res.Node, d.Name).
+		return apierror.New(v1.FailInvalidStoragePoolName, "The disk of resource '%s' on node '%s' is not in storage pool '%s'.", d.Name, res.Node, p.Name).
+			Because("volume %d is in storage pool '%s', but the request specifies '%s'; a disk cannot be moved between the pools of a node", v.Number, v.Pool, p.Name).
+			Fix("Specify pool '%s' or no pool. To move the data, first remove the disk ('resource toggle-disk %s %s --diskless') while another replica is up to date, and then repeat the command.", v.Pool, res.Node, d.Name).
 			Ref("RscDfn", d.Name).Ref("Node", res.Node).Ref("StorPoolDfn", p.Name)
 	}
 	return nil
@@ -208,10 +209,10 @@ func noop(res *model.Resource, message string) v1.ApiCallRc {
 	return v1.ApiCallRc{RetCode: v1.InfoNoop, Message: message, ObjRefs: map[string]string{"RscDfn": res.Definition, "Node": res.Node}}
 }
 
-// migrationSource checks that the data can be moved away from a node.
+// migrationSource checks that the data can be moved away from a node and returns the node's name.
 func migrationSource(w *model.World, d *model.Definition, target, from string) (string, error) {
 	src, ok := w.Resources.Get(d.Name, from)
-	refuse := func(code v1.Code, cause, fix string, args ...any) (string, error) {
+	reject := func(code v1.Code, cause, fix string, args ...any) (string, error) {
 		return "", apierror.New(code, "The disk of resource '%s' cannot be migrated from node '%s'.", d.Name, from).
 			Because(cause, args...).Fix("%s", fix).Ref("RscDfn", d.Name).Ref("Node", target)
 	}
@@ -219,19 +220,19 @@ func migrationSource(w *model.World, d *model.Definition, target, from string) (
 	case !ok:
 		return "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, from), "RscDfn", d.Name, "Node", from)
 	case model.Key(src.Node) == model.Key(target):
-		return refuse(v1.FailInvalidRequest, "it is the target itself", "Name the node that has the disk now.")
+		return reject(v1.FailInvalidRequest, "it is also the target node", "Specify the node that currently has the disk.")
 	case !replica.HasActiveDisk(src):
-		return refuse(v1.FailInvalidResourceState, "its replica has no disk, or is being removed", "See 'resource list -r "+d.Name+"' for the nodes with a disk.")
+		return reject(v1.FailInvalidResourceState, "its replica has no disk, or is being removed", "See 'resource list -r "+d.Name+"' for the diskful nodes.")
 	case replica.IsInUse(w, src):
-		return refuse(v1.FailInUse, "its device is open", "Unmount it or stop what uses it, or start it on another node.")
+		return reject(v1.FailInUse, "its device is open", "Unmount it or stop the application that uses it, or start the application on another node.")
 	}
 	if other := replica.MigrationTarget(replica.Replicas(w, d.Name), src.Node); other != nil && model.Key(other.Node) != model.Key(target) {
-		return refuse(v1.FailInUse, "it is being migrated to node '%s' already", "Wait for that, or take that disk back first.", other.Node)
+		return reject(v1.FailInUse, "it is already being migrated to node '%s'", "Wait for that migration, or cancel it by removing the disk on that node.", other.Node)
 	}
 	return src.Node, nil
 }
 
-// removeDisk makes a replica diskless, or takes back that it gets a disk.
+// removeDisk makes a replica diskless, or cancels the addition of its disk.
 func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool string, client bool) ([]v1.ApiCallRc, error) {
 	if pool != "" {
 		p, ok := tx.Pools.Get(res.Node, pool)
@@ -239,19 +240,19 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 			return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool)
 		}
 		if !p.Diskless() {
-			return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' does not fit.", p.Name, res.Node).
-				Because("it is of kind %s", p.Kind).Fix("Name a DISKLESS pool, or none.").Ref("Node", res.Node)
+			return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' is not a diskless pool.", p.Name, res.Node).
+				Because("it is of kind %s", p.Kind).Fix("Specify a DISKLESS pool or no pool.").Ref("Node", res.Node)
 		}
 	}
 	if res.Diskless != model.Diskful && res.Toggle == model.ToggleNone {
-		return becomeVoter(tx, d, res, client)
+		return setDisklessRole(tx, d, res, client)
 	}
 	next, err := replica.StartRemoveDisk(tx, res, model.DRBDDiskless)
 	if err != nil {
 		return nil, err
 	}
 	setClient(tx, next, client)
-	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, res.Node) + " becomes diskless.",
+	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is becoming diskless.",
 		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}
 	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && replica.IsRemovingDisk(next) {
 		done.Details = "Its disk is kept until another replica is up to date."
@@ -259,11 +260,11 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 	return []v1.ApiCallRc{done}, nil
 }
 
-// becomeVoter is for a replica that is diskless already: only its vote may change.
-func becomeVoter(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) ([]v1.ApiCallRc, error) {
+// setDisklessRole handles a replica that is already diskless, for which only its quorum vote can change.
+func setDisklessRole(tx *model.Tx, d *model.Definition, res *model.Resource, client bool) ([]v1.ApiCallRc, error) {
 	isClient := res.DRBD != nil && res.DRBD.Client
 	if res.Diskless != model.Tiebreaker && isClient == client {
-		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is diskless already.")}, nil
+		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already diskless.")}, nil
 	}
 	next := *res
 	if next.Diskless == model.Tiebreaker {

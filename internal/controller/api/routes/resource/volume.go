@@ -43,8 +43,8 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, *model.Re
 	}
 	nr, err := strconv.Atoi(r.Param("volume_number"))
 	if err != nil {
-		return nil, nil, model.Volume{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is no volume number.", r.Param("volume_number")).
-			Because("a volume number is a whole number").Fix("Use a number from 0 to 65534.")
+		return nil, nil, model.Volume{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.", r.Param("volume_number")).
+			Because("a volume number must be an integer").Fix("Use a number from 0 to 65534.")
 	}
 	if v, ok := res.Volume(nr); ok {
 		return d, res, v, nil

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// modifyPassphrase changes the passphrase of a volume on all nodes. The former one is
-// kept until the node has changed it.
+// modifyPassphrase changes the passphrase of a volume on all nodes. The previous passphrase is kept for each
+// node until that node has applied the change.
 func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.VolumeDefinitionModifyPassphrase)
 	d, v, err := findVolume(tx.World, r)
@@ -35,15 +35,15 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			busy = append(busy, res.Node)
 		}
 	}
-	inline := describe.VolumeDefinitionName(d.Name, v.Number)
+	volumeName := describe.VolumeDefinitionName(d.Name, v.Number)
 	switch {
 	case !encrypted:
-		return nil, apierror.New(v1.FailInvalidLayerStack, "The %s is not encrypted.", inline).
+		return nil, apierror.New(v1.FailInvalidLayerStack, "The %s is not encrypted.", volumeName).
 			Because("its layer list has no LUKS").Fix("Create it with a layer list such as drbd,luks,storage.").Ref("RscDfn", d.Name)
 	case len(busy) > 0:
-		return nil, apierror.New(v1.FailInUse, "The passphrase of the %s is still being changed.", inline).
-			Because("node %s has not changed to the last one yet", strings.Join(busy, ", ")).
-			Fix("Wait until it has, see 'resource list -r %s'; then repeat the command.", d.Name).Ref("RscDfn", d.Name)
+		return nil, apierror.New(v1.FailInUse, "The passphrase of the %s is still being changed.", volumeName).
+			Because("node %s has not applied the previous change yet", strings.Join(busy, ", ")).
+			Fix("Wait until it has (see 'resource list -r %s'), then repeat the command.", d.Name).Ref("RscDfn", d.Name)
 	}
 	if err := rekey(tx, d, v, in.NewPassphrase); err != nil {
 		return nil, err
@@ -60,10 +60,10 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutDefinition(&next)
-	return []v1.ApiCallRc{apicall.Modified(inline, v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+	return []v1.ApiCallRc{apicall.Modified(volumeName, v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
 }
 
-// rekey gives the new passphrase to all replicas that have a key.
+// rekey sets the new passphrase on all replicas that have a key.
 func rekey(tx *model.Tx, d *model.Definition, v model.VolumeDefinition, passphrase string) error {
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
 		vol, ok := res.Volume(v.Number)

@@ -14,60 +14,60 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkReplicated refuses a change of size that DRBD could not make on all nodes.
-func checkReplicated(w *model.World, d *model.Definition, v model.VolumeDefinition) error {
-	have := replica.ActiveDisks(w, d.Name, v.Number)
-	if len(have) == 0 {
+// checkResizable rejects a resize that DRBD could not perform on all nodes.
+func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinition) error {
+	disks := replica.ActiveDisks(w, d.Name, v.Number)
+	if len(disks) == 0 {
 		return nil
 	}
 	if desired.HasExactSize(w, d) {
-		return apierror.New(v1.FailInvalidProp, "The size of the %s cannot change.", describe.VolumeDefinitionName(d.Name, v.Number)).
+		return apierror.New(v1.FailInvalidProp, "Cannot resize the %s.", describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("property '%s' fixes the size of DRBD's device", desired.KeyExactSize).
 			Fix("Delete the property first.").Ref("RscDfn", d.Name)
 	}
 	if v.Resize != nil && v.Resize.Step != link.GrowStorage {
-		return apierror.New(v1.FailNotAllUptodate, "The size of the %s cannot change now.", describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("it is growing to %d KiB, and DRBD's metadata has been moved for that", v.SizeKiB).
-			Fix("Wait until that has ended ('explain resource %s' says how far it is), then try again.", d.Name).Ref("RscDfn", d.Name)
+		return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.", describe.VolumeDefinitionName(d.Name, v.Number)).
+			Because("it is growing to %d KiB, and DRBD's metadata has already been moved", v.SizeKiB).
+			Fix("Wait until that has finished ('explain resource %s' shows the progress), then try again.", d.Name).Ref("RscDfn", d.Name)
 	}
-	var bad []string
-	for _, r := range have {
-		if why := notUpToDate(w, r, v.Number); why != "" {
-			bad = append(bad, "on node '"+r.Node+"' "+why)
+	var problems []string
+	for _, r := range disks {
+		if reason := notUpToDateReason(w, r, v.Number); reason != "" {
+			problems = append(problems, "on node '"+r.Node+"' "+reason)
 		}
 	}
-	if len(bad) == 0 {
+	if len(problems) == 0 {
 		return nil
 	}
-	slices.Sort(bad)
-	return apierror.New(v1.FailNotAllUptodate, "The size of the %s cannot change now.", describe.VolumeDefinitionName(d.Name, v.Number)).
-		Because("all replicas must be up to date: %s", strings.Join(bad, "; ")).
-		Fix("Wait for the resync, or bring the nodes back; a replica that will never return is removed with 'resource delete' or 'node lost'.").
+	slices.Sort(problems)
+	return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.", describe.VolumeDefinitionName(d.Name, v.Number)).
+		Because("all replicas must be up to date: %s", strings.Join(problems, "; ")).
+		Fix("Wait for the resync, or bring the nodes online. Remove a permanently lost replica with 'resource delete' or 'node lost'.").
 		Ref("RscDfn", d.Name)
 }
 
-func notUpToDate(w *model.World, r *model.Resource, number int) string {
+func notUpToDateReason(w *model.World, r *model.Resource, number int) string {
 	if !w.Online(r.Node) {
-		return "the satellite is not online (" + describe.OfflineReason(w, r.Node) + ")"
+		return "the satellite is offline (" + describe.OfflineReason(w, r.Node) + ")"
 	}
 	st, _ := w.ResourceStatus.Get(r.Definition, r.Node)
 	vs, ok := st.Volume(number)
 	switch {
 	case !ok || vs.DiskState == "":
-		return "the state of the disk is not known yet"
+		return "the disk state is not known yet"
 	case vs.DiskState != drbd.DiskUpToDate:
 		return "the disk is " + vs.DiskState
 	}
 	return ""
 }
 
-// begin notes that the size changes, where several nodes have to make it in step.
-func begin(w *model.World, d *model.Definition, v *model.VolumeDefinition) {
+// startResize records a resize that the nodes must perform in coordinated steps.
+func startResize(w *model.World, d *model.Definition, v *model.VolumeDefinition) {
 	if len(replica.VolumeDisks(w, d.Name, v.Number)) == 0 {
 		return
 	}
 	if v.Resize == nil {
-		v.Resize = &model.Resize{FromKiB: v.SizeKiB, NetKiB: replica.NetKiB(w, d.Name, v.Number), EndKiB: endOfDevices(w, d, v.Number)}
+		v.Resize = &model.Resize{FromKiB: v.SizeKiB, NetKiB: replica.NetKiB(w, d.Name, v.Number), EndKiB: largestBackingKiB(w, d, v.Number)}
 		return
 	}
 	next := model.Resize{FromKiB: v.Resize.FromKiB, NetKiB: v.Resize.NetKiB}
@@ -77,9 +77,9 @@ func begin(w *model.World, d *model.Definition, v *model.VolumeDefinition) {
 	v.Resize = &next
 }
 
-// endOfDevices is where the largest device below DRBD ends; 0 where one is not known.
-func endOfDevices(w *model.World, d *model.Definition, number int) int64 {
-	end := int64(0)
+// largestBackingKiB returns the size of the largest backing device below DRBD, or 0 if any size is unknown.
+func largestBackingKiB(w *model.World, d *model.Definition, number int) int64 {
+	largest := int64(0)
 	for _, r := range replica.VolumeDisks(w, d.Name, number) {
 		st, _ := w.ResourceStatus.Get(d.Name, r.Node)
 		vs, _ := st.Volume(number)
@@ -87,25 +87,25 @@ func endOfDevices(w *model.World, d *model.Definition, number int) int64 {
 		if kib == 0 {
 			return 0
 		}
-		end = max(end, kib)
+		largest = max(largest, kib)
 	}
-	return end
+	return largest
 }
 
-// changeGross checks and begins the change between the size of the device and that of
-// the storage. v has the new meaning already.
+// changeGross validates and starts a change of the GROSS_SIZE flag, which selects whether the size refers to
+// the DRBD device or to its backing storage. v already has the new flag.
 func changeGross(w *model.World, d *model.Definition, v *model.VolumeDefinition) error {
 	if len(replica.ActiveDisks(w, d.Name, v.Number)) == 0 {
 		return nil
 	}
 	if v.Gross {
-		return apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("flag GROSS_SIZE makes DRBD's metadata a part of its size, and the end of a volume may hold data").
-			Fix("Leave the flag out.").Ref("RscDfn", d.Name)
+		return apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.", describe.VolumeDefinitionName(d.Name, v.Number)).
+			Because("flag GROSS_SIZE counts DRBD's metadata as part of the size, and the end of a volume may contain data").
+			Fix("Omit the flag.").Ref("RscDfn", d.Name)
 	}
-	if err := checkReplicated(w, d, *v); err != nil {
+	if err := checkResizable(w, d, *v); err != nil {
 		return err
 	}
-	begin(w, d, v)
+	startResize(w, d, v)
 	return nil
 }

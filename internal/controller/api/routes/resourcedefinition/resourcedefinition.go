@@ -1,5 +1,4 @@
-// Package resourcedefinition is the API of resource definitions and their volume
-// definitions.
+// Package resourcedefinition implements the endpoints for resource definitions and their volume definitions.
 package resourcedefinition
 
 import (
@@ -24,7 +23,7 @@ import (
 
 const path = "/resource-definitions"
 
-// Routes lists the calls of the objects.
+// Routes returns the resource definition and volume definition endpoints.
 func Routes() []routes.Route {
 	const mask = v1.MaskResourceDefinition
 	return append([]routes.Route{
@@ -38,7 +37,7 @@ func Routes() []routes.Route {
 	}, volumeRoutes()...)
 }
 
-// Find finds a definition by name or answers the fault for a missing one.
+// Find returns the named resource definition, or a not-found error.
 func Find(w *model.World, n string) (*model.Definition, error) {
 	if d, ok := w.Definitions.Get(n); ok {
 		return d, nil
@@ -50,7 +49,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 	filter := routes.NameFilter(r, "resource_definitions")
 	volumes := r.Bool("with_volume_definitions", false)
 	offset, limit := routes.PageOf(r)
-	wanted := func(yield func(*model.Definition) bool) {
+	matching := func(yield func(*model.Definition) bool) {
 		for d := range w.Definitions.All {
 			if filter.Has(d.Name) && routes.HasProps(r, d.Props) && !yield(d) {
 				return
@@ -58,7 +57,7 @@ func list(w *model.World, r *routes.Request) (any, error) {
 		}
 	}
 	return routes.Stream(func(yield func(any) bool) {
-		for d := range routes.Cut(wanted, offset, limit) {
+		for d := range routes.PageSeq(matching, offset, limit) {
 			if !yield(render.Definition(w, d, volumes)) {
 				return
 			}
@@ -81,21 +80,21 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("field 'resource_definition' is required").Fix(`Send {"resource_definition":{"name":"…"}}.`)
 	}
 	rd := in.ResourceDefinition
-	nd := definition.Spec{Name: rd.Name, External: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
+	spec := definition.Spec{Name: rd.Name, External: rd.ExternalName, Group: rd.ResourceGroupName, Props: rd.Props,
 		Secret: in.DRBDSecret, Transport: in.DRBDTransportType}
 	for _, l := range rd.LayerData {
-		nd.Stack = append(nd.Stack, l.Type)
+		spec.Stack = append(spec.Stack, l.Type)
 	}
 	if in.DRBDPeerSlots != nil {
-		nd.PeerSlots = int(*in.DRBDPeerSlots)
+		spec.PeerSlots = int(*in.DRBDPeerSlots)
 	}
 	if in.DRBDPort != nil {
 		if f := name.CheckPort(int(*in.DRBDPort)); f != nil {
 			return nil, f
 		}
-		nd.Port = int(*in.DRBDPort)
+		spec.Port = int(*in.DRBDPort)
 	}
-	d, warnings, err := definition.Create(tx, nd)
+	d, warnings, err := definition.Create(tx, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -130,16 +129,17 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := mixing.CheckExactSize(tx.Base(), tx.World, &next); err != nil {
 		return nil, err
 	}
-	// Clients read the second entry as the modification itself.
+	// Clients expect the result of the modification in the second entry.
 	out := append(msgs, apicall.Modified(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name))
-	return append(out, joinedGroup(tx, r, d, &next)...), nil
+	return append(out, adjustToNewGroup(tx, r, d, &next)...), nil
 }
 
-// joinedGroup adds the replicas that a definition lacks in another group than before. One
-// that is not placed at all stays so.
-func joinedGroup(tx *model.Tx, r *routes.Request, old, d *model.Definition) []v1.ApiCallRc {
+// adjustToNewGroup adds the replicas that a resource definition is missing after it has moved to another
+// resource group. A definition without diskful replicas is left unplaced.
+func adjustToNewGroup(tx *model.Tx, r *routes.Request, old, d *model.Definition) []v1.ApiCallRc {
 	g, ok := tx.Groups.Get(d.Group)
-	if !ok || model.Key(old.Group) == model.Key(d.Group) || g.PlaceCount() < 1 || d.Deleting != nil {
+	moved := ok && model.Key(old.Group) != model.Key(d.Group)
+	if !moved || g.PlaceCount() < 1 || d.Deleting != nil {
 		return nil
 	}
 	for res := range tx.Resources.Under(d.Name) {
@@ -180,7 +180,7 @@ func modifyLayers(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionMo
 	}
 	for range tx.Resources.Under(d.Name) {
 		return apierror.New(v1.FailInvalidLayerStack, "The layer stack of '%s' cannot be changed.", d.Name).
-			Because("it has resources already").Fix("Change it before the first resource is placed, or delete the resources.")
+			Because("it already has resources").Fix("Change it before the first resource is placed, or delete the resources.")
 	}
 	stack, _, err := definition.CheckStack(in.LayerStack)
 	if err != nil {
@@ -190,7 +190,7 @@ func modifyLayers(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionMo
 	return nil
 }
 
-// cloneOf is the definition that is being made from a snapshot; nil for none.
+// cloneOf returns the resource definition that is being cloned from a snapshot, or nil.
 func cloneOf(w *model.World, s *model.SnapshotDefinition) *model.Definition {
 	for d := range w.Definitions.All {
 		if d.Clone != nil && model.Key(d.Clone.Source, d.Clone.Snapshot) == model.Key(s.Definition, s.Name) {
@@ -200,8 +200,8 @@ func cloneOf(w *model.World, s *model.SnapshotDefinition) *model.Definition {
 	return nil
 }
 
-// Remove marks a definition and its replicas for deletion; each satellite's report
-// takes one of them away, and the definition goes with the last.
+// Remove marks a resource definition and its replicas for deletion. Each replica is removed when its
+// satellite reports the deletion, and the definition is removed with the last replica.
 func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	n := r.Param("resource")
 	d, ok := tx.Definitions.Get(n)
@@ -209,14 +209,14 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return []v1.ApiCallRc{apicall.Missing(describe.DefinitionName(n), "RscDfn", n)}, nil
 	}
 	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting == nil {
-		// The target would export, and later delete, the next resource of this name.
+		// Otherwise the target would export, and later delete, the next resource with this name.
 		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' belongs to a target.", d.Name).
 			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
 	}
 	for s := range tx.Snapshots.Under(d.Name) {
 		f := apierror.New(v1.FailExistsSnapshotDefinition, "Resource definition '%s' has snapshots.", d.Name).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 		if s.Deleting != nil {
-			return nil, f.Because("snapshot '%s' is being deleted and not gone yet", s.Name).Fix("See 'holdfast explain resource %s' for what it waits for.", d.Name)
+			return nil, f.Because("snapshot '%s' is still being deleted", s.Name).Fix("'holdfast explain resource %s' shows what it is waiting for.", d.Name)
 		}
 		if c := cloneOf(tx.World, s); c != nil {
 			return nil, f.Because("resource '%s' is being cloned from it", c.Name).Fix("Repeat the command when the clone is complete, or delete that resource first.")
@@ -225,9 +225,9 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	now := tx.Now
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
-		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && tx.Online(res.Node) {
+		if isInUseOnline(tx.World, res) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-				Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+				Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
 		if res.Deleting == nil {
 			next := *res
@@ -258,4 +258,11 @@ func syncStatus(w *model.World, r *routes.Request) (any, error) {
 		}
 	}
 	return v1.ResourceDefinitionSyncStatus{SyncedOnAll: synced}, nil
+}
+
+// isInUseOnline reports whether a replica is in use according to a node that is online.
+func isInUseOnline(w *model.World, res *model.Resource) bool {
+	st, ok := w.ResourceStatus.Get(res.Definition, res.Node)
+	inUse := ok && st.InUse != nil && *st.InUse
+	return inUse && w.Online(res.Node)
 }

@@ -52,8 +52,8 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, model.Vol
 	}
 	nr, err := strconv.Atoi(r.Param("volume_number"))
 	if err != nil {
-		return nil, model.VolumeDefinition{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is no volume number.", r.Param("volume_number")).
-			Because("a volume number is a whole number").Fix("Use a number from 0 to 65534.")
+		return nil, model.VolumeDefinition{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.", r.Param("volume_number")).
+			Because("a volume number must be an integer").Fix("Use a number from 0 to 65534.")
 	}
 	if f := name.CheckVolumeNumber(nr); f != nil {
 		return nil, model.VolumeDefinition{}, f
@@ -72,7 +72,7 @@ func getVolume(w *model.World, r *routes.Request) (any, error) {
 	return render.VolumeDefinition(d, v), nil
 }
 
-// CreateVolume makes a volume definition, with volumes for the replicas that there are.
+// CreateVolume creates a volume definition and adds the volume to all existing replicas.
 func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.VolumeDefinitionCreate)
 	if in.VolumeDefinition == nil {
@@ -80,18 +80,18 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("field 'volume_definition' is required").Fix(`Send {"volume_definition":{"size_kib":…}}.`)
 	}
 	vd := in.VolumeDefinition
-	nv := definition.VolumeSpec{SizeKiB: vd.SizeKiB, Props: vd.Props, Gross: definition.HasFlag(vd.Flags, "GROSS_SIZE"),
+	spec := definition.VolumeSpec{SizeKiB: vd.SizeKiB, Props: vd.Props, Gross: definition.HasFlag(vd.Flags, "GROSS_SIZE"),
 		Encrypted: definition.HasFlag(vd.Flags, "ENCRYPTED"), Passphrase: in.Passphrase}
 	if vd.VolumeNumber != nil {
 		n := int(*vd.VolumeNumber)
-		nv.Number = &n
+		spec.Number = &n
 	}
 	if in.DRBDMinorNumber != nil {
 		n := int(*in.DRBDMinorNumber)
 		if f := name.CheckMinor(n); f != nil {
 			return nil, f
 		}
-		nv.Minor = &n
+		spec.Minor = &n
 	}
 	if err := definition.CheckSize(vd.SizeKiB); err != nil {
 		return nil, err
@@ -99,11 +99,11 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := placement.CheckNewVolume(tx.World, r.Param("resource"), vd.SizeKiB); err != nil {
 		return nil, err
 	}
-	nv.PoolOn = func(node string) string {
+	spec.PoolOn = func(node string) string {
 		d, _ := tx.Definitions.Get(r.Param("resource"))
 		return placement.FallbackPool(tx.World, d, node, replica.Stack(tx.World, d, nil))
 	}
-	v, err := definition.CreateVolume(tx, r.Param("resource"), nv)
+	v, err := definition.CreateVolume(tx, r.Param("resource"), spec)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	v.Props = props
 	gross := v.Gross
-	if err := volumeFlags(&v, in.Flags); err != nil {
+	if err := setVolumeFlags(&v, in.Flags); err != nil {
 		return nil, err
 	}
 	if v.Gross != gross {
@@ -132,7 +132,7 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			return nil, err
 		}
 	}
-	if in.SizeKiB != nil && *in.SizeKiB != 0 || in.SizeKiB != nil && len(in.OverrideProps) == 0 {
+	if in.SizeKiB != nil && (*in.SizeKiB != 0 || len(in.OverrideProps) == 0) {
 		rcs, err := resize(tx.World, d, &v, *in.SizeKiB)
 		if err != nil {
 			return nil, err
@@ -150,7 +150,7 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append(msgs, apicall.Modified(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))), nil
 }
 
-func volumeFlags(v *model.VolumeDefinition, flags []string) error {
+func setVolumeFlags(v *model.VolumeDefinition, flags []string) error {
 	for _, f := range flags {
 		switch strings.ToUpper(f) {
 		case "GROSS_SIZE":
@@ -159,47 +159,47 @@ func volumeFlags(v *model.VolumeDefinition, flags []string) error {
 			v.Gross = false
 		default:
 			return apierror.New(v1.FailInvalidRequest, "Flag '%s' of a volume definition cannot be changed.", f).
-				Because("field 'flags' has another value than GROSS_SIZE or -GROSS_SIZE").Fix("Leave it out.")
+				Because("field 'flags' accepts only GROSS_SIZE and -GROSS_SIZE").Fix("Omit the flag.")
 		}
 	}
 	return nil
 }
 
-// resize changes the wanted size. Growing is checked against every replica's pool;
-// a volume that has replicas is never made smaller.
+// resize changes the desired size of a volume. Growth is checked against the storage pool of every replica,
+// and a volume that has replicas is never shrunk.
 func resize(w *model.World, d *model.Definition, v *model.VolumeDefinition, kib int64) ([]v1.ApiCallRc, error) {
 	if err := definition.CheckSize(kib); err != nil {
 		return nil, err
 	}
 	if v.Deleting != nil || d.Deleting != nil {
 		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("its size cannot change any more").Fix("Create a new one with the size you need.").Ref("RscDfn", d.Name)
+			Because("its size can no longer be changed").Fix("Create a new volume with the required size.").Ref("RscDfn", d.Name)
 	}
 	switch {
 	case kib == v.SizeKiB:
 		return []v1.ApiCallRc{{RetCode: v1.WarnVolumeDefinitionResizeSameSize,
 			Message: "The " + describe.VolumeDefinitionName(d.Name, v.Number) + " already has that size."}}, nil
-	case kib < v.SizeKiB && !placed(w, d.Name):
-		v.SizeKiB = kib // there is nothing yet that could hold data
+	case kib < v.SizeKiB && !hasReplicas(w, d.Name):
+		v.SizeKiB = kib // no replica exists that could hold data
 		return nil, nil
 	case kib < v.SizeKiB:
-		return nil, apierror.New(v1.FailInvalidVolumeSize, "The %s cannot be made smaller.", describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("it has %d KiB, wanted are %d KiB; the end of a volume may hold data", v.SizeKiB, kib).
+		return nil, apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.", describe.VolumeDefinitionName(d.Name, v.Number)).
+			Because("it has %d KiB and %d KiB were requested; the end of a volume may contain data", v.SizeKiB, kib).
 			Fix("Create a smaller volume and copy the data.")
 	}
 	if err := placement.CheckGrow(w, d, v.Number, kib-v.SizeKiB); err != nil {
 		return nil, err
 	}
-	if err := checkReplicated(w, d, *v); err != nil {
+	if err := checkResizable(w, d, *v); err != nil {
 		return nil, err
 	}
-	begin(w, d, v)
+	startResize(w, d, v)
 	v.SizeKiB = kib
 	return nil, nil
 }
 
-// placed tells whether a definition has replicas, or some that are not gone yet.
-func placed(w *model.World, definition string) bool {
+// hasReplicas reports whether a resource definition has replicas, including those that are being deleted.
+func hasReplicas(w *model.World, definition string) bool {
 	for range w.Resources.Under(definition) {
 		return true
 	}
@@ -216,9 +216,9 @@ func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	for res := range tx.Resources.Under(d.Name) {
-		if st, ok := tx.ResourceStatus.Get(d.Name, res.Node); ok && st.InUse != nil && *st.InUse && tx.Online(res.Node) {
+		if isInUseOnline(tx.World, res) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-				Because("its device is open").Fix("Unmount it or stop what uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+				Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
 	}
 	now := tx.Now

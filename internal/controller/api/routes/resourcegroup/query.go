@@ -22,9 +22,9 @@ func queryRoutes() []routes.Route {
 	}
 }
 
-// question makes the placer's question for a volume of a filter's kind, in a definition
-// that is still to be made. Only the layers that the filter names are asked for.
-func question(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (placer.Query, error) {
+// placerQuery builds the placer query for a volume of a resource definition that does not exist yet. It
+// requires only the layers that the filter names.
+func placerQuery(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (placer.Query, error) {
 	if err := placement.CheckFilter(f); err != nil {
 		return placer.Query{}, err
 	}
@@ -49,7 +49,7 @@ func maxSizes(w *model.World, r *routes.Request) (any, error) {
 	return candidates(w, r.Body.(*v1.AutoSelectFilter), &model.Definition{})
 }
 
-// candidates answers for a definition that is still to be made, d.
+// candidates returns the maximum volume sizes for d, a resource definition that does not exist yet.
 func candidates(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (any, error) {
 	if err := placement.CheckNodesExist(w, f); err != nil {
 		return nil, err
@@ -60,9 +60,9 @@ func candidates(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (an
 	}
 	if filter.PlaceCount == nil || *filter.PlaceCount < 1 {
 		return nil, apierror.New(v1.FailInvalidPlaceCount, "The number of replicas is missing.").
-			Because("field 'place_count' must be at least 1").Fix("Give the place count.")
+			Because("field 'place_count' must be at least 1").Fix("Specify the place count.")
 	}
-	q, err := question(w, &filter, d)
+	q, err := placerQuery(w, &filter, d)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func candidates(w *model.World, f *v1.AutoSelectFilter, d *model.Definition) (an
 	out := v1.MaxVolumeSizes{DefaultMaxOversubscriptionRatio: placer.DefaultRatio}
 	stack := q.LayerStack
 	if d.Group != "" {
-		stack = name.ChooseStack(nil, nil, stack, false) // what a spawn takes has to fit
+		stack = name.ChooseStack(nil, nil, stack, false) // include the overhead of the layers that a spawn uses
 	}
 	for _, s := range sizes {
 		size := min(s.MaxVolumeSizeKiB, placement.UsableKiB(w, d, s.OversubscribedKiB, stack))
@@ -108,25 +108,25 @@ func allSizeInfo(w *model.World, r *routes.Request) (any, error) {
 	return out, nil
 }
 
-// sizeInfoOf answers how much could be spawned now. That nothing can be is an
-// answer, with the reasons among its reports, not an error.
-func sizeInfoOf(w *model.World, g *model.Group, over *v1.AutoSelectFilter) (v1.QuerySizeInfoResponse, error) {
-	if err := placement.CheckNodesExist(w, over); err != nil {
+// sizeInfoOf returns the size that could currently be spawned. If nothing can be spawned, that is not an
+// error; the response lists the reasons in its reports.
+func sizeInfoOf(w *model.World, g *model.Group, override *v1.AutoSelectFilter) (v1.QuerySizeInfoResponse, error) {
+	if err := placement.CheckNodesExist(w, override); err != nil {
 		return v1.QuerySizeInfoResponse{}, err
 	}
-	filter, err := placement.Overlay(g.Filter, over)
+	filter, err := placement.Overlay(g.Filter, override)
 	if err != nil {
 		return v1.QuerySizeInfoResponse{}, err
 	}
 	if filter.PlaceCount == nil {
-		two := v1.FlexInt(2)
-		filter.PlaceCount = &two
+		placeCount := v1.FlexInt(2)
+		filter.PlaceCount = &placeCount
 	}
-	q, err := question(w, &filter, &model.Definition{Group: g.Name})
+	q, err := placerQuery(w, &filter, &model.Definition{Group: g.Name})
 	if err != nil {
 		return v1.QuerySizeInfoResponse{}, err
 	}
-	q.LayerStack = name.ChooseStack(nil, nil, q.LayerStack, false) // as a spawn does
+	q.LayerStack = name.ChooseStack(nil, nil, q.LayerStack, false) // the same stack as a spawn
 	info := &v1.QuerySizeInfoResponseSpaceInfo{DefaultMaxOversubscriptionRatio: placer.DefaultRatio}
 	out := v1.QuerySizeInfoResponse{SpaceInfo: info}
 	pools := placement.Pools(w)

@@ -1,5 +1,5 @@
-// Package resourcegroup is the API of resource groups and volume groups: the
-// templates and placement policies from which resources are spawned.
+// Package resourcegroup implements the endpoints for resource groups and volume groups, the templates and
+// placement policies from which resources are spawned.
 package resourcegroup
 
 import (
@@ -22,7 +22,7 @@ import (
 
 const path = "/resource-groups"
 
-// Routes lists the calls of the objects.
+// Routes returns the resource group and volume group endpoints.
 func Routes() []routes.Route {
 	const mask = v1.MaskResourceGroup
 	routes := []routes.Route{
@@ -39,7 +39,7 @@ func Routes() []routes.Route {
 	return append(append(routes, volumeGroupRoutes()...), queryRoutes()...)
 }
 
-// Find finds a group by name or answers the fault for a missing one.
+// Find returns the named resource group, or a not-found error.
 func Find(w *model.World, n string) (*model.Group, error) {
 	if g, ok := w.Groups.Get(n); ok {
 		return g, nil
@@ -80,7 +80,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	g := &model.Group{Name: in.Name, UUID: tx.NewUUID(), Description: in.Description, Props: props}
 	if in.SelectFilter != nil {
-		if err := checkGoal(tx.World, in.SelectFilter, 1); err != nil {
+		if err := checkSelectFilter(tx.World, in.SelectFilter, 1); err != nil {
 			return nil, err
 		}
 		if g.Filter, err = placement.Overlay(v1.AutoSelectFilter{}, in.SelectFilter); err != nil {
@@ -108,17 +108,17 @@ func warnUnreplicated(g *model.Group) []v1.ApiCallRc {
 		return nil
 	}
 	return []v1.ApiCallRc{{RetCode: v1.WarnInvalidConfig, ObjRefs: map[string]string{"RscGrp": g.Name},
-		Message:    "Resources of group '" + g.Name + "' get disks on several nodes, but are not replicated.",
+		Message:    "Resources of group '" + g.Name + "' get disks on several nodes but are not replicated.",
 		Cause:      "The layer list has no DRBD. Data that is written on one node does not reach the other nodes.",
 		Correction: "For redundancy, use --layer-list drbd,storage. Otherwise use --place-count 1."}}
 }
 
-// checkGoal checks what a group's filter names: a number of replicas, and nodes that there
-// are. Modifying a group by a place count of 0 clears it.
-func checkGoal(w *model.World, f *v1.AutoSelectFilter, least v1.FlexInt) error {
-	if f.PlaceCount != nil && *f.PlaceCount < least {
-		return apierror.New(v1.FailInvalidPlaceCount, "%d is no place count of a resource group.", *f.PlaceCount).
-			Because("field 'place_count' must be at least 1").Fix("Give the number of replicas with a disk.")
+// checkSelectFilter checks that the place count of a filter is at least minCount and that the nodes it names
+// exist. In a modification, a place count of 0 clears the setting.
+func checkSelectFilter(w *model.World, f *v1.AutoSelectFilter, minCount v1.FlexInt) error {
+	if f.PlaceCount != nil && *f.PlaceCount < minCount {
+		return apierror.New(v1.FailInvalidPlaceCount, "%d is not a valid place count for a resource group.", *f.PlaceCount).
+			Because("field 'place_count' must be at least 1").Fix("Specify the number of diskful replicas.")
 	}
 	return placement.CheckNodesExist(w, f)
 }
@@ -150,7 +150,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Description = *in.Description
 	}
 	if in.SelectFilter != nil {
-		if err := checkGoal(tx.World, in.SelectFilter, 0); err != nil {
+		if err := checkSelectFilter(tx.World, in.SelectFilter, 0); err != nil {
 			return nil, err
 		}
 		if next.Filter, err = placement.Overlay(g.Filter, in.SelectFilter); err != nil {
@@ -202,8 +202,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Deleted(describe.GroupName(g.Name), g.UUID, "RscGrp", g.Name)}, nil
 }
 
-// adjustGroup adds missing replicas to each definition of a group.
-func adjustGroup(tx *model.Tx, r *routes.Request, g *model.Group, over *v1.AutoSelectFilter) []v1.ApiCallRc {
+// adjustGroup adds missing replicas to each resource definition of a group.
+func adjustGroup(tx *model.Tx, r *routes.Request, g *model.Group, override *v1.AutoSelectFilter) []v1.ApiCallRc {
 	var defs []*model.Definition
 	for d := range tx.DefinitionsOf(g.Name) {
 		if d.Deleting == nil {
@@ -212,7 +212,7 @@ func adjustGroup(tx *model.Tx, r *routes.Request, g *model.Group, over *v1.AutoS
 	}
 	var out []v1.ApiCallRc
 	for _, d := range defs {
-		out = append(out, placement.Adjust(tx, &r.Placements, d.Name, over)...)
+		out = append(out, placement.Adjust(tx, &r.Placements, d.Name, override)...)
 	}
 	return out
 }

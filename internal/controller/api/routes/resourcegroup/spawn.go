@@ -13,17 +13,17 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// spawn makes a definition with its volumes and replicas. Errors are the group's, as clients
-// compare whole codes.
+// spawn creates a resource definition with its volumes and replicas. Errors carry the resource group mask,
+// because clients compare the complete return code.
 func spawn(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	out, err := spawned(tx, r)
+	out, err := spawnResource(tx, r)
 	if f, ok := apierror.As(err); ok {
 		f.Code = f.Code.With(v1.MaskCreate, v1.MaskResourceGroup)
 	}
 	return out, err
 }
 
-func spawned(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+func spawnResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.ResourceGroupSpawn)
 	g, err := Find(tx.World, r.Param("resource_group"))
 	if err != nil {
@@ -52,11 +52,11 @@ func spawned(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, vd.Number), vd.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(vd.Number)))
 	}
 	if in.DefinitionsOnly || filter.PlaceCount == nil && filter.AdditionalPlaceCount == nil {
-		return append(out, apicall.Info(v1.InfoNoResourceSpawned, "Resource definition '"+d.Name+"' was made without resources.")), nil
+		return append(out, apicall.Info(v1.InfoNoResourceSpawned, "Resource definition '"+d.Name+"' was created without resources.")), nil
 	}
 	placed, err := placement.Autoplace(tx, &r.Placements, d.Name, in.SelectFilter, nil)
 	if err != nil {
-		// A placement that fails leaves nothing behind: the whole change is dropped.
+		// A failed placement leaves nothing behind, because the entire transaction is discarded.
 		return nil, err
 	}
 	return append(append(out, placed...), placement.UnknownPoolWarnings(tx.World, &filter)...), nil
@@ -66,11 +66,11 @@ func checkSpawn(g *model.Group, in *v1.ResourceGroupSpawn) error {
 	if len(g.Volumes) > 0 && len(in.VolumeSizes) != len(g.Volumes) && !in.Partial {
 		return apierror.New(v1.FailInvalidVolumeSizes, "Resource group '%s' has %d volume groups, but %d sizes were given.", g.Name, len(g.Volumes), len(in.VolumeSizes)).
 			Because("field 'volume_sizes' must have one size for each volume group").
-			Fix("Give %d sizes, or ask for a partial spawn.", len(g.Volumes)).Ref("RscGrp", g.Name)
+			Fix("Specify %d sizes, or request a partial spawn.", len(g.Volumes)).Ref("RscGrp", g.Name)
 	}
 	if n := len(in.VolumePassphrases); n > 0 && n != len(in.VolumeSizes) {
 		return apierror.New(v1.FailInvalidRequest, "%d passphrases were given for %d volumes.", n, len(in.VolumeSizes)).
-			Because("field 'volume_passphrases' must have one entry for each volume").Fix("Give one passphrase for each volume.")
+			Because("field 'volume_passphrases' must have one entry for each volume").Fix("Specify one passphrase for each volume.")
 	}
 	return nil
 }
@@ -94,12 +94,12 @@ func spawnDefinition(tx *model.Tx, g *model.Group, in *v1.ResourceGroupSpawn, fi
 }
 
 func spawnVolume(tx *model.Tx, d *model.Definition, g *model.Group, in *v1.ResourceGroupSpawn, i int, size int64) (*model.VolumeDefinition, error) {
-	nv := definition.VolumeSpec{SizeKiB: size}
+	spec := definition.VolumeSpec{SizeKiB: size}
 	if i < len(g.Volumes) {
-		nv.Number, nv.Gross = &g.Volumes[i].Number, g.Volumes[i].Gross
+		spec.Number, spec.Gross = &g.Volumes[i].Number, g.Volumes[i].Gross
 	}
 	if i < len(in.VolumePassphrases) {
-		nv.Passphrase = in.VolumePassphrases[i]
+		spec.Passphrase = in.VolumePassphrases[i]
 	}
-	return definition.CreateVolume(tx, d.Name, nv)
+	return definition.CreateVolume(tx, d.Name, spec)
 }

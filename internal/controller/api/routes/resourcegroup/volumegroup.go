@@ -29,12 +29,12 @@ func volumeGroupRoutes() []routes.Route {
 	}
 }
 
-// number reads a volume number of the path.
-func number(r *routes.Request) (int, error) {
+// volumeNumber parses the volume number in the request path.
+func volumeNumber(r *routes.Request) (int, error) {
 	n, err := strconv.Atoi(r.Param("volume_number"))
 	if err != nil {
-		return 0, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is no volume number.", r.Param("volume_number")).
-			Because("a volume number is a whole number").Fix("Use a number from 0 to 65534.")
+		return 0, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.", r.Param("volume_number")).
+			Because("a volume number must be an integer").Fix("Use a number from 0 to 65534.")
 	}
 	if f := name.CheckVolumeNumber(n); f != nil {
 		return 0, f
@@ -59,7 +59,7 @@ func findVolumeGroup(w *model.World, r *routes.Request) (*model.Group, model.Vol
 	if err != nil {
 		return nil, model.VolumeGroup{}, err
 	}
-	nr, err := number(r)
+	nr, err := volumeNumber(r)
 	if err != nil {
 		return nil, model.VolumeGroup{}, err
 	}
@@ -77,7 +77,7 @@ func getVolumeGroup(w *model.World, r *routes.Request) (any, error) {
 	return render.VolumeGroup(v), nil
 }
 
-// lowestFree is the lowest number that is not used.
+// lowestFree returns the lowest unused number.
 func lowestFree(used func(int) bool) int {
 	n := 0
 	for used(n) {
@@ -86,19 +86,19 @@ func lowestFree(used func(int) bool) int {
 	return n
 }
 
-func gross(old bool, flags []string) (bool, error) {
+func applyGrossFlag(isGross bool, flags []string) (bool, error) {
 	for _, f := range flags {
 		switch strings.ToUpper(f) {
 		case "GROSS_SIZE":
-			old = true
+			isGross = true
 		case "-GROSS_SIZE":
-			old = false
+			isGross = false
 		default:
-			return old, apierror.New(v1.FailInvalidRequest, "'%s' is no flag of a volume group.", f).
+			return isGross, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid volume group flag.", f).
 				Because("field 'flags' has an unknown value").Fix("Use GROSS_SIZE or -GROSS_SIZE.")
 		}
 	}
-	return old, nil
+	return isGross, nil
 }
 
 func createVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -121,7 +121,7 @@ func createVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	if v.Props, _, err = apicall.ModifyProps(prop.VolumeGroup, nil, in.Props, nil, nil); err != nil {
 		return nil, err
 	}
-	if v.Gross, err = gross(false, in.Flags); err != nil {
+	if v.Gross, err = applyGrossFlag(false, in.Flags); err != nil {
 		return nil, err
 	}
 	next := *g
@@ -142,7 +142,7 @@ func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 		return nil, err
 	}
 	v.Props = props
-	if v.Gross, err = gross(v.Gross, in.Flags); err != nil {
+	if v.Gross, err = applyGrossFlag(v.Gross, in.Flags); err != nil {
 		return nil, err
 	}
 	next := *g
@@ -162,7 +162,7 @@ func removeVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	if err != nil {
 		return nil, err
 	}
-	nr, err := number(r)
+	nr, err := volumeNumber(r)
 	if err != nil {
 		return nil, err
 	}

@@ -15,92 +15,94 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// uses are all that any level says something of, in order.
-func uses(ls []prop.Level) []use {
-	var out []use
-	for _, l := range ls {
+// bindings returns, in sorted order, every binding that is enabled or disabled on any of the levels.
+func bindings(levels []prop.Level) []binding {
+	var out []binding
+	for _, l := range levels {
 		for _, k := range slices.Sorted(maps.Keys(l.Props)) {
-			if u, rest, ok := parse(k); ok && rest == keyEnabled && !slices.ContainsFunc(out, u.same) {
-				out = append(out, u)
+			if b, rest, ok := parseKey(k); ok && rest == keyEnabled && !slices.ContainsFunc(out, b.equal) {
+				out = append(out, b)
 			}
 		}
 	}
-	slices.SortFunc(out, func(a, b use) int {
+	slices.SortFunc(out, func(a, b binding) int {
 		return cmp.Or(cmp.Compare(a.remote, b.remote), cmp.Compare(a.schedule, b.schedule))
 	})
 	return out
 }
 
-// said is what a level says of a use; nil for nothing.
-func (u use) said(props map[string]string) *bool {
-	v, ok := props[u.key(keyEnabled)]
+// enabledIn returns the enabled setting of the binding in the properties of one level, or nil if it is not
+// set.
+func (b binding) enabledIn(props map[string]string) *bool {
+	v, ok := props[b.key(keyEnabled)]
 	if !ok {
 		return nil
 	}
-	on := strings.EqualFold(v, "true")
-	return &on
+	enabled := strings.EqualFold(v, "true")
+	return &enabled
 }
 
-// decides is the closest level that says anything of a use.
-func (u use) decides(ls []prop.Level) (props map[string]string, on bool) {
-	for _, l := range ls {
-		if said := u.said(l.Props); said != nil {
-			return l.Props, *said
+// resolve returns the properties and the enabled setting of the most specific level that sets the binding.
+func (b binding) resolve(levels []prop.Level) (props map[string]string, enabled bool) {
+	for _, l := range levels {
+		if setting := b.enabledIn(l.Props); setting != nil {
+			return l.Props, *setting
 		}
 	}
 	return nil, false
 }
 
-// Run is a backup that a schedule wants.
+// Run is a backup that a schedule has triggered.
 type Run struct {
 	Definition, Remote, Schedule string
-	// Node is where it is preferred; empty is anywhere.
+	// Node is the preferred source node, or empty for any node.
 	Node        string
 	Incremental bool
-	// To is what another cluster makes of it, if the remote is one.
+	// To is the destination if the remote is another cluster.
 	To model.Destination
-	// Try counts the failures before it.
-	Try int
+	// Retries is the number of preceding failed attempts.
+	Retries int
 }
 
-// retryAfter is how long a backup rests that has failed.
+// retryAfter is the delay before a failed backup is retried.
 const retryAfter = time.Minute
 
-// Due lists the backups to be begun now. since is when the controller began to look: what was
-// due before that is made up for only where there was a backup already.
+// Due returns the backups that should start now. since is the time at which the controller started polling. A
+// run that was due before that time is caught up only if the resource has been backed up by the schedule
+// before.
 func Due(w *model.World, now, since time.Time) []Run {
-	return runs(w, func(r *Run, u use, s *model.Schedule, d *model.Definition) bool {
-		return r.due(w, s, u.last(d, keyLast, since), now)
+	return dueRuns(w, func(r *Run, b binding, s *model.Schedule, d *model.Definition) bool {
+		return r.isDue(w, s, b.lastTime(d, keyLast, since), now)
 	})
 }
 
-// Drills lists the resources whose newest backup is to be restored on trial now.
-func Drills(w *model.World, now, since time.Time) []Run {
-	return runs(w, func(_ *Run, u use, s *model.Schedule, d *model.Definition) bool {
-		if rem, _ := w.Remotes.Get(u.remote); rem.Kind != model.RemoteS3 {
-			return false // another cluster has put the snapshot together already
+// DueRestoreTests returns the runs for which a restore test of the newest backup is due.
+func DueRestoreTests(w *model.World, now, since time.Time) []Run {
+	return dueRuns(w, func(_ *Run, b binding, s *model.Schedule, d *model.Definition) bool {
+		if rem, _ := w.Remotes.Get(b.remote); rem.Kind != model.RemoteS3 {
+			return false // another cluster has already assembled the snapshot
 		}
-		at := next(s.RestoreTestCron, u.last(d, keyDrill, since))
+		at := nextTick(s.RestoreTestCron, b.lastTime(d, keyLastRestoreTest, since))
 		return !at.IsZero() && !at.After(now)
 	})
 }
 
-// runs walks over all schedules that are in effect.
-func runs(w *model.World, due func(*Run, use, *model.Schedule, *model.Definition) bool) []Run {
+// dueRuns returns a run for each enabled binding for which due returns true.
+func dueRuns(w *model.World, due func(*Run, binding, *model.Schedule, *model.Definition) bool) []Run {
 	var out []Run
 	for d := range w.Definitions.All {
-		if d.Deleting != nil || !deployed(w, d) {
+		if d.Deleting != nil || !hasDiskful(w, d) {
 			continue
 		}
-		ls := w.Scope(d).DefinitionOptions()
-		for _, u := range uses(ls) {
-			props, on := u.decides(ls)
-			s, known := w.Schedules.Get(u.schedule)
-			if _, reachable := w.Remotes.Get(u.remote); !on || !known || !reachable {
+		levels := w.Scope(d).DefinitionOptions()
+		for _, b := range bindings(levels) {
+			props, enabled := b.resolve(levels)
+			s, known := w.Schedules.Get(b.schedule)
+			if _, hasRemote := w.Remotes.Get(b.remote); !enabled || !known || !hasRemote {
 				continue
 			}
-			run := Run{Definition: d.Name, Remote: u.remote, Schedule: s.Name, Node: props[u.key(keyNode)], To: u.destination(props, d)}
-			if due(&run, u, s, d) {
+			run := Run{Definition: d.Name, Remote: b.remote, Schedule: s.Name, Node: props[b.key(keyNode)], To: b.destination(props, d)}
+			if due(&run, b, s, d) {
 				out = append(out, run)
 			}
 		}
@@ -108,18 +110,18 @@ func runs(w *model.World, due func(*Run, use, *model.Schedule, *model.Definition
 	return out
 }
 
-// destination is where another cluster keeps the snapshots of a definition.
-func (u use) destination(props map[string]string, d *model.Definition) model.Destination {
-	to := model.Destination{Definition: cmp.Or(props[u.key(keyTarget)], d.Name), Group: props[u.key(keyTargetGroup)], DownloadOnly: true, Pools: map[string]string{}}
+// destination returns where another cluster stores the snapshots of a resource definition.
+func (b binding) destination(props map[string]string, d *model.Definition) model.Destination {
+	to := model.Destination{Definition: cmp.Or(props[b.key(keyTarget)], d.Name), Group: props[b.key(keyTargetGroup)], DownloadOnly: true, Pools: map[string]string{}}
 	for k, v := range props {
-		if from, renamed := strings.CutPrefix(k, u.key(keyPools)); renamed {
+		if from, renamed := strings.CutPrefix(k, b.key(keyPools)); renamed {
 			to.Pools[from] = v
 		}
 	}
 	return to
 }
 
-func deployed(w *model.World, d *model.Definition) bool {
+func hasDiskful(w *model.World, d *model.Definition) bool {
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless == model.Diskful && r.Deleting == nil {
 			return true
@@ -128,72 +130,78 @@ func deployed(w *model.World, d *model.Definition) bool {
 	return false
 }
 
-// last is when a schedule has last done something with a definition, by the property that says so.
-func (u use) last(d *model.Definition, what string, otherwise time.Time) time.Time {
-	if ms, err := strconv.ParseInt(d.Props[u.key(what)], 10, 64); err == nil {
-		return time.UnixMilli(ms).In(otherwise.Location())
+// lastTime returns the time that is stored in a property of the binding on a resource definition, or fallback
+// if the property is not set.
+func (b binding) lastTime(d *model.Definition, key string, fallback time.Time) time.Time {
+	if ms, err := strconv.ParseInt(d.Props[b.key(key)], 10, 64); err == nil {
+		return time.UnixMilli(ms).In(fallback.Location())
 	}
-	return otherwise
+	return fallback
 }
 
-// due tells whether a run is to begin, and completes it. A full backup counts for both.
-func (r *Run) due(w *model.World, s *model.Schedule, last, now time.Time) bool {
-	reached := func(expr string) bool { at := next(expr, last); return !at.IsZero() && !at.After(now) }
-	newest := newestOf(w, r)
+// isDue reports whether a run should start, and fills in its remaining fields. A full backup also satisfies a
+// isDue incremental backup.
+func (r *Run) isDue(w *model.World, s *model.Schedule, last, now time.Time) bool {
+	reached := func(expr string) bool { at := nextTick(expr, last); return !at.IsZero() && !at.After(now) }
+	newest := newestTransfer(w, r)
 	switch {
 	case newest != nil && newest.Active():
-		return false // it is made up for afterwards
+		return false // the run is caught up afterwards
 	case reached(s.FullCron):
 		return true
 	case reached(s.IncCron):
 		r.Incremental = true
 		return true
-	case newest == nil || newest.Problem == "" || newest.Aborted || !s.RetryOnFail || s.MaxRetries != nil && newest.Retries >= *s.MaxRetries:
+	case !shouldRetry(s, newest):
 		return false
 	}
-	r.Incremental, r.Try = newest.Incremental, newest.Retries+1
+	r.Incremental, r.Retries = newest.Incremental, newest.Retries+1
 	return newest.Ended != nil && !newest.Ended.Add(retryAfter).After(now)
 }
 
-// newestOf is the last transfer that the schedule of a run has begun; nil for none.
-func newestOf(w *model.World, r *Run) *model.Transfer {
+// newestTransfer returns the most recent transfer that the schedule of a run has started, or nil.
+func newestTransfer(w *model.World, r *Run) *model.Transfer {
 	var out *model.Transfer
 	for t := range w.Transfers.Under(r.Definition) {
-		if t.Kind == model.TransferBackup && model.Key(t.Schedule) == model.Key(r.Schedule) && model.Key(t.Remote) == model.Key(r.Remote) && (out == nil || t.Requested.After(out.Requested)) {
+		sameBinding := model.Key(t.Schedule) == model.Key(r.Schedule) && model.Key(t.Remote) == model.Key(r.Remote)
+		newer := out == nil || t.Requested.After(out.Requested)
+		if t.Kind == model.TransferBackup && sameBinding && newer {
 			out = t
 		}
 	}
 	return out
 }
 
-// Began notes at the definition that a run has begun.
-func Began(tx *model.Tx, r Run) {
-	note(tx, r, map[string]string{keyLast: millis(tx.Now), keyLastInc: map[bool]string{true: "True", false: "False"}[r.Incremental]})
+// RecordStart records in the resource definition that a run has started.
+func RecordStart(tx *model.Tx, r Run) {
+	setProps(tx, r, map[string]string{keyLast: formatMillis(tx.Now), keyLastInc: map[bool]string{true: "True", false: "False"}[r.Incremental]})
 }
 
-// Drilled notes that a trial has begun, or could not.
-func Drilled(tx *model.Tx, r Run) { note(tx, r, map[string]string{keyDrill: millis(tx.Now)}) }
+// RecordRestoreTest records that a restore test has started or failed to start.
+func RecordRestoreTest(tx *model.Tx, r Run) {
+	setProps(tx, r, map[string]string{keyLastRestoreTest: formatMillis(tx.Now)})
+}
 
-func millis(at time.Time) string { return strconv.FormatInt(at.UnixMilli(), 10) }
+func formatMillis(at time.Time) string { return strconv.FormatInt(at.UnixMilli(), 10) }
 
-func note(tx *model.Tx, r Run, set map[string]string) {
+func setProps(tx *model.Tx, r Run, set map[string]string) {
 	d, ok := tx.Definitions.Get(r.Definition)
 	if !ok {
 		return
 	}
-	u, next := use{r.Remote, r.Schedule}, *d
+	b, next := binding{r.Remote, r.Schedule}, *d
 	next.Props = maps.Clone(d.Props)
 	if next.Props == nil {
 		next.Props = map[string]string{}
 	}
 	for k, v := range set {
-		next.Props[u.key(k)] = v
+		next.Props[b.key(k)] = v
 	}
 	tx.PutDefinition(&next)
 }
 
-// byResource shows when resources were and will be backed up. The time is that of the newest
-// change, as a reading call has no clock.
+// byResource lists the last and the next backup times of resources. It uses the time in the request, because
+// a Read function has no clock.
 func byResource(w *model.World, r *routes.Request) (any, error) {
 	out := v1.ScheduledRscsList{Data: []v1.ScheduledRscs{}}
 	names, remotes, schedules := routes.NameFilter(r, "rsc"), routes.NameFilter(r, "remote"), routes.NameFilter(r, "schedule")
@@ -201,19 +209,21 @@ func byResource(w *model.World, r *routes.Request) (any, error) {
 		if !names.Has(d.Name) {
 			continue
 		}
-		ls, any := w.Scope(d).DefinitionOptions(), false
-		for _, u := range uses(ls) {
-			_, on := u.decides(ls)
-			s, known := w.Schedules.Get(u.schedule)
-			if !on || !known || !remotes.Has(u.remote) || !schedules.Has(u.schedule) || !deployed(w, d) {
+		levels, found := w.Scope(d).DefinitionOptions(), false
+		for _, b := range bindings(levels) {
+			_, enabled := b.resolve(levels)
+			s, known := w.Schedules.Get(b.schedule)
+			active := enabled && known
+			matches := remotes.Has(b.remote) && schedules.Has(b.schedule)
+			if !active || !matches || !hasDiskful(w, d) {
 				continue
 			}
-			any = true
-			out.Data = append(out.Data, planned(d, u, s, r.Now))
+			found = true
+			out.Data = append(out.Data, renderPlanned(d, b, s, r.Now))
 		}
-		if !any && !r.Bool("active-only", false) && len(remotes)+len(schedules) == 0 {
+		if !found && !r.Bool("active-only", false) && len(remotes)+len(schedules) == 0 {
 			reason := "none"
-			if !deployed(w, d) {
+			if !hasDiskful(w, d) {
 				reason = "undeployed"
 			}
 			out.Data = append(out.Data, v1.ScheduledRscs{RscName: d.Name, Reason: reason, LastSnapTime: -1, NextExecTime: -1, NextPlannedFull: -1, NextPlannedInc: -1})
@@ -222,11 +232,11 @@ func byResource(w *model.World, r *routes.Request) (any, error) {
 	return out, nil
 }
 
-func planned(d *model.Definition, u use, s *model.Schedule, now time.Time) v1.ScheduledRscs {
-	out := v1.ScheduledRscs{RscName: d.Name, RemoteName: u.remote, ScheduleName: s.Name, LastSnapTime: -1,
-		NextPlannedFull: milli(next(s.FullCron, now)), NextPlannedInc: milli(next(s.IncCron, now))}
-	if last := u.last(d, keyLast, time.Time{}); !last.IsZero() {
-		out.LastSnapTime, out.LastSnapInc = last.UnixMilli(), strings.EqualFold(d.Props[u.key(keyLastInc)], "true")
+func renderPlanned(d *model.Definition, b binding, s *model.Schedule, now time.Time) v1.ScheduledRscs {
+	out := v1.ScheduledRscs{RscName: d.Name, RemoteName: b.remote, ScheduleName: s.Name, LastSnapTime: -1,
+		NextPlannedFull: apiMillis(nextTick(s.FullCron, now)), NextPlannedInc: apiMillis(nextTick(s.IncCron, now))}
+	if last := b.lastTime(d, keyLast, time.Time{}); !last.IsZero() {
+		out.LastSnapTime, out.LastSnapInc = last.UnixMilli(), strings.EqualFold(d.Props[b.key(keyLastInc)], "true")
 	}
 	out.NextExecTime = out.NextPlannedFull
 	if out.NextPlannedInc >= 0 && out.NextPlannedInc < out.NextPlannedFull {
@@ -235,22 +245,31 @@ func planned(d *model.Definition, u use, s *model.Schedule, now time.Time) v1.Sc
 	return out
 }
 
-func milli(at time.Time) int64 {
+func apiMillis(at time.Time) int64 {
 	if at.IsZero() {
 		return -1
 	}
 	return at.UnixMilli()
 }
 
-// levelsOf shows on which levels schedules are switched for a resource.
-func levelsOf(w *model.World, r *routes.Request) (any, error) {
+// scheduleDetails lists the levels on which schedules are enabled or disabled for a resource.
+func scheduleDetails(w *model.World, r *routes.Request) (any, error) {
 	d, err := resourcedefinition.Find(w, r.Param("resource"))
 	if err != nil {
 		return nil, err
 	}
-	out, in := v1.ScheduleDetailsList{Data: []v1.ScheduleDetails{}}, w.Scope(d)
-	for _, u := range uses(in.DefinitionOptions()) {
-		out.Data = append(out.Data, v1.ScheduleDetails{RemoteName: u.remote, ScheduleName: u.schedule, RscDfn: u.said(in.ResourceDefinition.Props), RscGrp: u.said(in.ResourceGroup.Props), Ctrl: u.said(in.Controller.Props)})
+	out, scope := v1.ScheduleDetailsList{Data: []v1.ScheduleDetails{}}, w.Scope(d)
+	for _, b := range bindings(scope.DefinitionOptions()) {
+		out.Data = append(out.Data, v1.ScheduleDetails{RemoteName: b.remote, ScheduleName: b.schedule, RscDfn: b.enabledIn(scope.ResourceDefinition.Props), RscGrp: b.enabledIn(scope.ResourceGroup.Props), Ctrl: b.enabledIn(scope.Controller.Props)})
 	}
 	return out, nil
+}
+
+// shouldRetry reports whether t is a failed backup that the schedule allows to be retried. t may be nil.
+func shouldRetry(s *model.Schedule, t *model.Transfer) bool {
+	failed := t != nil && t.Problem != "" && !t.Aborted
+	if !failed || !s.RetryOnFail {
+		return false
+	}
+	return s.MaxRetries == nil || t.Retries < *s.MaxRetries
 }

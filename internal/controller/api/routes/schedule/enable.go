@@ -18,47 +18,49 @@ import (
 
 // Properties below Schedule/REMOTE/SCHEDULE/.
 const (
-	namespace  = "Schedule/"
-	keyEnabled = "Enabled"
-	keyNode    = "PrefNode"
-	keyLast    = "LastBackupTime"
-	keyLastInc = "LastBackupInc"
-	keyDrill   = "LastDrillTime"
-	// These are for remotes that are other clusters.
+	namespace          = "Schedule/"
+	keyEnabled         = "Enabled"
+	keyNode            = "PrefNode"
+	keyLast            = "LastBackupTime"
+	keyLastInc         = "LastBackupInc"
+	keyLastRestoreTest = "LastDrillTime"
+	// These keys apply only if the remote is another cluster.
 	keyTarget      = "TargetResourceName"
 	keyTargetGroup = "TargetResourceGroup"
 	keyPools       = "RenameStorpoolMap/"
 )
 
-// use is a schedule with the remote that it sends backups to.
-type use struct{ remote, schedule string }
+// binding is a schedule together with the remote to which it sends backups.
+type binding struct{ remote, schedule string }
 
-func (u use) key(k string) string { return namespace + u.remote + "/" + u.schedule + "/" + k }
+func (b binding) key(k string) string { return namespace + b.remote + "/" + b.schedule + "/" + k }
 
-// parse reads a property's key; ok is false for those of others.
-func parse(key string) (u use, rest string, ok bool) {
+// parseKey splits a schedule property key into its binding and the remaining key. ok is false for other
+// properties.
+func parseKey(key string) (b binding, rest string, ok bool) {
 	tail, ok := strings.CutPrefix(key, namespace)
 	parts := strings.SplitN(tail, "/", 3)
 	if !ok || len(parts) < 3 {
-		return use{}, "", false
+		return binding{}, "", false
 	}
-	return use{parts[0], parts[1]}, parts[2], true
+	return binding{parts[0], parts[1]}, parts[2], true
 }
 
-func (u use) same(o use) bool {
-	return model.Key(u.remote) == model.Key(o.remote) && model.Key(u.schedule) == model.Key(o.schedule)
+func (b binding) equal(o binding) bool {
+	return model.Key(b.remote) == model.Key(o.remote) && model.Key(b.schedule) == model.Key(o.schedule)
 }
 
-// without are the properties without those of some uses.
-func without(props map[string]string, gone func(use) bool) map[string]string {
+// withoutBindings returns a copy of props without the properties of the matching bindings.
+func withoutBindings(props map[string]string, match func(binding) bool) map[string]string {
 	out := maps.Clone(props)
-	maps.DeleteFunc(out, func(k, _ string) bool { u, _, ok := parse(k); return ok && gone(u) })
+	maps.DeleteFunc(out, func(k, _ string) bool { b, _, ok := parseKey(k); return ok && match(b) })
 	return out
 }
 
-// level is where a schedule is switched: a resource definition, a group, or the controller.
+// level is an object on which a schedule can be enabled: a resource definition, a resource group or the
+// controller.
 type level struct {
-	where string
+	name  string
 	props map[string]string
 	put   func(props map[string]string)
 }
@@ -66,8 +68,8 @@ type level struct {
 func levelFor(tx *model.Tx, definition, group string) (level, error) {
 	switch {
 	case definition != "" && group != "":
-		return level{}, apierror.New(v1.FailInvalidRequest, "The request names both a resource definition and a resource group.").
-			Because("a schedule is switched for one of them at a time").Fix("Leave one of them out.")
+		return level{}, apierror.New(v1.FailInvalidRequest, "The request specifies both a resource definition and a resource group.").
+			Because("a schedule is enabled or disabled for only one of them at a time").Fix("Omit one of them.")
 	case definition != "":
 		d, err := resourcedefinition.Find(tx.World, definition)
 		if err != nil {
@@ -84,30 +86,30 @@ func levelFor(tx *model.Tx, definition, group string) (level, error) {
 	return level{"all resources", tx.Props(), func(p map[string]string) { tx.SetController(&model.Controller{Props: p}) }}, nil
 }
 
-// named finds the schedule and the remote of a call.
-func named(w *model.World, r *routes.Request) (use, error) {
+// findBinding returns the schedule and the remote in a request.
+func findBinding(w *model.World, r *routes.Request) (binding, error) {
 	rem, err := remote.Find(w, r.Param("remote"), "")
 	if err != nil {
-		return use{}, err
+		return binding{}, err
 	}
 	s, err := find(w, r.Param("schedule"))
 	if err != nil {
-		return use{}, err
+		return binding{}, err
 	}
-	return use{rem.Name, s.Name}, nil
+	return binding{rem.Name, s.Name}, nil
 }
 
 func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.BackupSchedule)
-	more := map[string]string{keyEnabled: "True", keyNode: in.NodeName, keyTargetGroup: in.DstRscGrp, keyTarget: in.DstRscName, keyPools + "*": in.DstStorPool}
+	settings := map[string]string{keyEnabled: "True", keyNode: in.NodeName, keyTargetGroup: in.DstRscGrp, keyTarget: in.DstRscName, keyPools + "*": in.DstStorPool}
 	for from, to := range in.StorPoolRename {
-		more[keyPools+from] = to
+		settings[keyPools+from] = to
 	}
 	if in.ForceRestore {
-		more["ForceRestore"] = "True"
+		settings["ForceRestore"] = "True"
 	}
 	if in.ForceMvRscGrp {
-		more["ForceResourceGroup"] = "True"
+		settings["ForceResourceGroup"] = "True"
 	}
 	if nodes := replica.Unreplicated(tx.World, in.RscName); in.RscName != "" && in.NodeName == "" && nodes != nil {
 		return nil, replica.NodeRequired(in.RscName, nodes, "--node")
@@ -119,18 +121,18 @@ func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if rem, ok := tx.Remotes.Get(r.Param("remote")); ok && rem.Kind == model.RemoteS3 {
 		if destination != "" || len(in.StorPoolRename) > 0 {
 			tx.Note(routes.NoEffect("dst_rsc_name, dst_rsc_grp, dst_stor_pool, stor_pool_rename",
-				"a bucket has no resources or storage pools", "Give these options to 'backup restore'."))
+				"a bucket has no resources or storage pools", "Pass these options to 'backup restore'."))
 		}
 	}
-	return switched(tx, r, in, more, "enabled")
+	return setBinding(tx, r, in, settings, "enabled")
 }
 
 func disable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	return switched(tx, r, r.Body.(*v1.BackupSchedule), map[string]string{keyEnabled: "False"}, "disabled")
+	return setBinding(tx, r, r.Body.(*v1.BackupSchedule), map[string]string{keyEnabled: "False"}, "disabled")
 }
 
-func switched(tx *model.Tx, r *routes.Request, in *v1.BackupSchedule, set map[string]string, what string) ([]v1.ApiCallRc, error) {
-	u, err := named(tx.World, r)
+func setBinding(tx *model.Tx, r *routes.Request, in *v1.BackupSchedule, set map[string]string, state string) ([]v1.ApiCallRc, error) {
+	b, err := findBinding(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
@@ -138,24 +140,25 @@ func switched(tx *model.Tx, r *routes.Request, in *v1.BackupSchedule, set map[st
 	if err != nil {
 		return nil, err
 	}
-	last, inc := l.props[u.key(keyLast)], l.props[u.key(keyLastInc)]
-	props := without(l.props, u.same)
+	for _, k := range []string{keyLast, keyLastInc, keyLastRestoreTest} {
+		set[k] = l.props[b.key(k)]
+	}
+	props := withoutBindings(l.props, b.equal)
 	if props == nil {
 		props = map[string]string{}
 	}
-	set[keyLast], set[keyLastInc] = last, inc
 	for k, v := range set {
 		if v != "" {
-			props[u.key(k)] = v
+			props[b.key(k)] = v
 		}
 	}
 	l.put(props)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: messageFor(what, u.schedule, l.where, u.remote), ObjRefs: map[string]string{"Remote": u.remote, "Schedule": u.schedule}}}, nil
+	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: bindingMessage(state, b.schedule, l.name, b.remote), ObjRefs: map[string]string{"Remote": b.remote, "Schedule": b.schedule}}}, nil
 }
 
-// drop forgets what is said on one level, so that the next one decides.
-func drop(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	u, err := named(tx.World, r)
+// unset removes a binding from one level, so that the next level applies.
+func unset(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+	b, err := findBinding(tx.World, r)
 	if err != nil {
 		return nil, err
 	}
@@ -163,24 +166,24 @@ func drop(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.put(without(l.props, u.same))
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: messageFor("no longer set", u.schedule, l.where, u.remote), ObjRefs: map[string]string{"Remote": u.remote, "Schedule": u.schedule}}}, nil
+	l.put(withoutBindings(l.props, b.equal))
+	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: bindingMessage("no longer set", b.schedule, l.name, b.remote), ObjRefs: map[string]string{"Remote": b.remote, "Schedule": b.schedule}}}, nil
 }
 
-// forget takes uses out of all levels.
-func forget(tx *model.Tx, gone func(use) bool) {
-	if p := without(tx.Props(), gone); len(p) != len(tx.Props()) {
+// removeBindings removes the matching bindings from all levels.
+func removeBindings(tx *model.Tx, match func(binding) bool) {
+	if p := withoutBindings(tx.Props(), match); len(p) != len(tx.Props()) {
 		tx.SetController(&model.Controller{Props: p})
 	}
 	for _, g := range slices.Collect(tx.Groups.All) {
-		if p := without(g.Props, gone); len(p) != len(g.Props) {
+		if p := withoutBindings(g.Props, match); len(p) != len(g.Props) {
 			next := *g
 			next.Props = p
 			tx.PutGroup(&next)
 		}
 	}
 	for _, d := range slices.Collect(tx.Definitions.All) {
-		if p := without(d.Props, gone); len(p) != len(d.Props) {
+		if p := withoutBindings(d.Props, match); len(p) != len(d.Props) {
 			next := *d
 			next.Props = p
 			tx.PutDefinition(&next)

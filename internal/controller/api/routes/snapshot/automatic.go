@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/name"
 )
 
-// Properties of automatic snapshots, on a resource definition, its group or the controller.
+// Properties for automatic snapshots. They can be set on a resource definition, its resource group or the
+// controller.
 const (
 	keyEvery  = "AutoSnapshot/RunEvery"
 	keyPrefix = "AutoSnapshot/Prefix"
@@ -25,27 +26,28 @@ const (
 	defaultKeep   = 10
 )
 
-// spans are the lengths of time of which the newest snapshot each is kept, by the property that
-// says for how many of them.
-func spans() map[string]time.Duration {
+// retentionPeriods maps each retention property to the length of its period. The property sets the number of
+// periods for which the newest snapshot is kept.
+func retentionPeriods() map[string]time.Duration {
 	return map[string]time.Duration{"AutoSnapshot/KeepHourly": time.Hour, "AutoSnapshot/KeepDaily": 24 * time.Hour, "AutoSnapshot/KeepWeekly": 7 * 24 * time.Hour}
 }
 
-// setting reads a number that the closest level counts of.
-func setting(w *model.World, d *model.Definition, key string, missing int) int {
+// intProp returns an integer property from the most specific level that sets it, or fallback.
+func intProp(w *model.World, d *model.Definition, key string, fallback int) int {
 	text, ok := w.Prop(d, key)
 	if !ok {
-		return missing // without the cost of an error: this is asked of every definition
+		return fallback // avoid allocating a parse error for every definition
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {
-		return missing
+		return fallback
 	}
 	return n
 }
 
-// automatics are the automatic snapshots of a definition that stay, oldest first.
-func automatics(w *model.World, definition string) (out []*model.SnapshotDefinition) {
+// automaticSnapshots returns the automatic snapshots of a resource definition that are not being deleted,
+// oldest first.
+func automaticSnapshots(w *model.World, definition string) (out []*model.SnapshotDefinition) {
 	for s := range w.Snapshots.Under(definition) {
 		if s.Automatic != nil && s.Deleting == nil {
 			out = append(out, s)
@@ -55,23 +57,24 @@ func automatics(w *model.World, definition string) (out []*model.SnapshotDefinit
 	return out
 }
 
-// Due are the resource definitions of which an automatic snapshot is due. The first one is due
-// as soon as the user asks for them.
+// Due returns the resource definitions for which an automatic snapshot is due. The first snapshot is due as
+// soon as automatic snapshots are enabled.
 func Due(w *model.World, now time.Time) (out []string) {
 	for d := range w.Definitions.All {
-		every := setting(w, d, keyEvery, 0)
-		if every <= 0 || d.Deleting != nil || d.Rollback != nil || len(d.Volumes) == 0 || !placed(w, d.Name) {
+		every := intProp(w, d, keyEvery, 0)
+		ready := d.Deleting == nil && d.Rollback == nil && len(d.Volumes) > 0
+		if every <= 0 || !ready || !hasDiskful(w, d.Name) {
 			continue
 		}
-		made := automatics(w, d.Name)
-		if len(made) == 0 || !now.Before(made[len(made)-1].Automatic.Add(time.Duration(every)*time.Minute)) {
+		existing := automaticSnapshots(w, d.Name)
+		if len(existing) == 0 || !now.Before(existing[len(existing)-1].Automatic.Add(time.Duration(every)*time.Minute)) {
 			out = append(out, d.Name)
 		}
 	}
 	return out
 }
 
-func placed(w *model.World, definition string) bool {
+func hasDiskful(w *model.World, definition string) bool {
 	for r := range w.Resources.Under(definition) {
 		if r.Created != nil && r.Diskless == model.Diskful && r.Deleting == nil {
 			return true
@@ -80,8 +83,8 @@ func placed(w *model.World, definition string) bool {
 	return false
 }
 
-// Automatic orders the automatic snapshot of a resource that is due, in a group of its own.
-func Automatic(tx *model.Tx, definition, group string) error {
+// RequestAutomatic requests the next automatic snapshot of a resource in its own snapshot group.
+func RequestAutomatic(tx *model.Tx, definition, group string) error {
 	d, err := resourcedefinition.Find(tx.World, definition)
 	if err != nil {
 		return err
@@ -90,65 +93,65 @@ func Automatic(tx *model.Tx, definition, group string) error {
 	if !ok {
 		prefix = defaultPrefix
 	}
-	id := setting(tx.World, d, keyNext, 0)
-	wanted := fmt.Sprintf("%s%05d", prefix, id)
-	if name.CheckSnapshot(wanted) != nil {
-		wanted = fmt.Sprintf("%s%05d", defaultPrefix, id)
+	id := intProp(tx.World, d, keyNext, 0)
+	preferred := fmt.Sprintf("%s%05d", prefix, id)
+	if name.CheckSnapshot(preferred) != nil {
+		preferred = fmt.Sprintf("%s%05d", defaultPrefix, id)
 	}
 	next := *d
 	next.Props = replica.WithProp(d.Props, keyNext, strconv.Itoa(id+1))
 	tx.PutDefinition(&next)
-	free := snapshotting.FreeName(tx.World, d.Name, wanted)
-	if _, _, err := Order(tx, v1.Snapshot{ResourceName: d.Name, Name: free}, group); err != nil {
+	freeName := snapshotting.FreeName(tx.World, d.Name, preferred)
+	if _, _, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: freeName}, group); err != nil {
 		return err
 	}
-	s, _ := tx.Snapshots.Get(d.Name, free)
-	due := *s
+	s, _ := tx.Snapshots.Get(d.Name, freeName)
+	marked := *s
 	now := tx.Now
-	due.Automatic = &now
-	tx.PutSnapshot(&due)
+	marked.Automatic = &now
+	tx.PutSnapshot(&marked)
 	return nil
 }
 
-// Missed notes why an automatic snapshot was not taken.
-func Missed(tx *model.Tx, definition, why string) {
+// RecordMissed records why an automatic snapshot was not taken.
+func RecordMissed(tx *model.Tx, definition, reason string) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok || d.AutoSnapshotFailure != nil {
 		return
 	}
 	next := *d
-	next.AutoSnapshotFailure = &model.AutoSnapshotFailure{Since: tx.Now, Reason: why}
+	next.AutoSnapshotFailure = &model.AutoSnapshotFailure{Since: tx.Now, Reason: reason}
 	tx.PutDefinition(&next)
 }
 
-// Expired are the automatic snapshots of a definition that nobody wants to be kept: they are
-// neither among the newest, nor the newest of an hour, a day or a week that counts.
+// Expired returns the automatic snapshots of a resource definition that no retention rule keeps. They are
+// neither among the newest snapshots nor the newest of a retained hour, day or week.
 func Expired(w *model.World, d *model.Definition, now time.Time) []*model.SnapshotDefinition {
-	all := automatics(w, d.Name)
-	keep := setting(w, d, keyKeep, defaultKeep)
+	all := automaticSnapshots(w, d.Name)
+	keep := intProp(w, d, keyKeep, defaultKeep)
 	if keep <= 0 || len(all) <= keep {
 		return nil
 	}
 	old := all[:len(all)-keep]
-	wanted := map[string]bool{}
-	for key, span := range spans() {
-		first := now.Add(-time.Duration(setting(w, d, key, 0)) * span)
+	retained := map[string]bool{}
+	for key, period := range retentionPeriods() {
+		oldest := now.Add(-time.Duration(intProp(w, d, key, 0)) * period)
 		newest := map[int64]string{}
 		for _, s := range all {
-			if s.Automatic.After(first) {
-				newest[s.Automatic.UnixNano()/int64(span)] = s.Name
+			if s.Automatic.After(oldest) {
+				newest[s.Automatic.UnixNano()/int64(period)] = s.Name
 			}
 		}
 		for _, n := range newest {
-			wanted[n] = true
+			retained[n] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(old), func(s *model.SnapshotDefinition) bool { return wanted[s.Name] })
+	return slices.DeleteFunc(slices.Clone(old), func(s *model.SnapshotDefinition) bool { return retained[s.Name] })
 }
 
-// Taken notes that an automatic snapshot was taken, and deletes what has expired by it. What
-// something needs stays until the next one was taken.
-func Taken(tx *model.Tx, definition string) (deleted []string) {
+// RecordTaken records that an automatic snapshot was taken and deletes the snapshots that have expired as a
+// result. An expired snapshot that is in use is kept until the next snapshot is taken.
+func RecordTaken(tx *model.Tx, definition string) (deleted []string) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
 		return nil
@@ -163,7 +166,7 @@ func Taken(tx *model.Tx, definition string) (deleted []string) {
 		for _, n := range s.Nodes {
 			nodes = append(nodes, n.Node)
 		}
-		if inUse(tx.World, s, nodes) == nil {
+		if checkDeletable(tx.World, s, nodes) == nil {
 			snapshotting.Delete(tx, s, nodes...)
 			deleted = append(deleted, s.Name)
 		}

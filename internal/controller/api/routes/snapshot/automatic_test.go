@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestExpired takes a snapshot every hour for three weeks, and looks at what is left.
+// TestExpired takes a snapshot every hour for three weeks and checks how many remain.
 func TestExpired(t *testing.T) {
-	begin := time.Date(2026, 3, 2, 0, 30, 0, 0, time.UTC)
+	start := time.Date(2026, 3, 2, 0, 30, 0, 0, time.UTC)
 	for _, c := range []struct {
 		props map[string]string
 		want  int
@@ -24,7 +24,7 @@ func TestExpired(t *testing.T) {
 		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepDaily": "7"}, 7},
 		{map[string]string{keyKeep: "1", "AutoSnapshot/KeepWeekly": "2", "AutoSnapshot/KeepDaily": "2"}, 4},
 	} {
-		now, n := begin, 0
+		now, n := start, 0
 		w := model.NewWorld()
 		env := func() model.Env {
 			return model.Env{Now: now, NewUUID: func() string { n++; return fmt.Sprint(n) }}
@@ -33,7 +33,7 @@ func TestExpired(t *testing.T) {
 		tx.PutDefinition(&model.Definition{Name: "data", Props: c.props})
 		w = tx.Commit(1)
 		for i := range 21 * 24 {
-			now = begin.Add(time.Duration(i) * time.Hour)
+			now = start.Add(time.Duration(i) * time.Hour)
 			tx := w.Begin(env())
 			at := now
 			tx.PutSnapshot(&model.SnapshotDefinition{Definition: "data", Name: fmt.Sprintf("auto%05d", i), Automatic: &at})
@@ -43,16 +43,16 @@ func TestExpired(t *testing.T) {
 			}
 			w = tx.Commit(uint64(i + 2))
 		}
-		left := automatics(w, "data")
-		if len(left) != c.want {
+		remaining := automaticSnapshots(w, "data")
+		if len(remaining) != c.want {
 			names := slices.Collect(func(yield func(string) bool) {
-				for _, s := range left {
+				for _, s := range remaining {
 					if !yield(s.Automatic.Format("Mon 02 15h")) {
 						return
 					}
 				}
 			})
-			t.Errorf("%v: %d are left, want %d: %s", c.props, len(left), c.want, strings.Join(names, ", "))
+			t.Errorf("%v: %d snapshots remain, want %d: %s", c.props, len(remaining), c.want, strings.Join(names, ", "))
 		}
 	}
 }

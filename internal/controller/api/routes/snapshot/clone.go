@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// clone defines a copy of a resource and has a snapshot taken; the copy's replicas follow.
+// clone creates the resource definition of a clone and requests a snapshot of the source. The replicas of the
+// clone are created once the snapshot has been taken.
 func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.ResourceDefinitionCloneRequest)
 	source, err := resourcedefinition.Find(tx.World, r.Param("resource"))
@@ -26,8 +27,8 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	var nodes []string
 	if in.Node != "" {
 		nodes = []string{in.Node}
-	} else if all := replica.Unreplicated(tx.World, source.Name); all != nil {
-		return nil, replica.NodeRequired(source.Name, all, "--node")
+	} else if nodesWithData := replica.Unreplicated(tx.World, source.Name); nodesWithData != nil {
+		return nil, replica.NodeRequired(source.Name, nodesWithData, "--node")
 	}
 	d, warnings, err := cloneDefinition(tx, source, in)
 	if err != nil {
@@ -37,14 +38,16 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next.Clone = &model.Clone{Source: source.Name, Snapshot: snapshotting.FreeName(tx.World, source.Name, "CF_"+d.Name)}
 	tx.PutDefinition(&next)
 	r.TakeSnapshots = tx.NewUUID()
-	_, notes, err := Order(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
+	_, notes, err := Request(tx, v1.Snapshot{ResourceName: source.Name, Name: next.Clone.Snapshot, Nodes: nodes},
 		r.TakeSnapshots)
 	if err != nil {
 		return nil, err
 	}
-	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) { return fill(tx, d.Name, in) }
+	r.Then = func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
+		return createCloneReplicas(tx, d.Name, in)
+	}
 	r.Undo = func(tx *model.Tx) error {
-		if now, ok := tx.Definitions.Get(d.Name); ok && now.UUID == d.UUID {
+		if current, ok := tx.Definitions.Get(d.Name); ok && current.UUID == d.UUID {
 			cloning.Abort(tx, d.Name)
 		}
 		return nil
@@ -53,45 +56,45 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append(append(out, warnings...), notes...), nil
 }
 
-// cloneDefinition makes the definition of a copy: like the source where nothing else is asked
-// for.
+// cloneDefinition creates the resource definition of a clone. Settings that the request omits are taken from
+// the source.
 func cloneDefinition(tx *model.Tx, source *model.Definition, in *v1.ResourceDefinitionCloneRequest) (*model.Definition, []v1.ApiCallRc, error) {
 	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, restoring.CopyableProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, nil, err
 	}
-	delete(props, replica.KeyQuorumSetBy) // it is set anew with the value
-	nd := definition.Spec{Name: in.Name, External: in.ExternalName, Group: in.ResourceGroup, Props: props,
+	delete(props, replica.KeyQuorumSetBy) // it is set again together with the quorum value
+	spec := definition.Spec{Name: in.Name, External: in.ExternalName, Group: in.ResourceGroup, Props: props,
 		Stack: in.LayerList, PeerSlots: source.DRBD.PeerSlots, Transport: source.DRBD.Transport}
-	if nd.Group == "" {
-		nd.Group = source.Group
+	if spec.Group == "" {
+		spec.Group = source.Group
 	}
-	if len(nd.Stack) == 0 {
-		nd.Stack = source.Stack
+	if len(spec.Stack) == 0 {
+		spec.Stack = source.Stack
 	}
-	return definition.Create(tx, nd)
+	return definition.Create(tx, spec)
 }
 
-// fill makes the replicas of a copy from the snapshot that was taken for it.
-func fill(tx *model.Tx, name string, in *v1.ResourceDefinitionCloneRequest) ([]v1.ApiCallRc, error) {
+// createCloneReplicas creates the replicas of a clone from the snapshot that was taken for it.
+func createCloneReplicas(tx *model.Tx, name string, in *v1.ResourceDefinitionCloneRequest) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(name)
 	if !ok || d.Clone == nil {
 		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' was not cloned.", name).
-			Because("it was deleted in the meantime").Fix("Repeat the command if it is still wanted.").Ref("RscDfn", name)
+			Because("it was deleted in the meantime").Fix("Repeat the command if you still need the clone.").Ref("RscDfn", name)
 	}
 	s, ok := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
 	if !ok {
 		return nil, apierror.New(v1.FailNotFoundSnapshot, "Resource '%s' was not cloned.", name).
 			Because("the snapshot that was taken for it was deleted in the meantime").Fix("Repeat the command.").Ref("RscDfn", name)
 	}
-	next, begun := *d, *d.Clone
-	begun.Copying = true
-	next.Clone = &begun
+	next, started := *d, *d.Clone
+	started.Copying = true
+	next.Clone = &started
 	tx.PutDefinition(&next)
 	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: &next, Passphrases: in.VolumePassphrases})
 }
 
-// cloneStarted is what clients expect of a clone call.
+// cloneStarted builds the response that clients expect for a clone request.
 func cloneStarted(r *routes.Request, rcs []v1.ApiCallRc) any {
 	out := v1.ResourceDefinitionCloneStarted{SourceName: r.Param("resource"), CloneName: rcs[0].ObjRefs["RscDfn"]}
 	out.Location = "/v1/resource-definitions/" + out.SourceName + "/clone/" + out.CloneName
@@ -101,8 +104,8 @@ func cloneStarted(r *routes.Request, rcs []v1.ApiCallRc) any {
 	return out
 }
 
-// full tells whether a node has no room for the data of a copy.
-func full(w *model.World, d *model.Definition) bool {
+// isOutOfSpace reports whether a node does not have enough space for the data of a clone.
+func isOutOfSpace(w *model.World, d *model.Definition) bool {
 	for r := range w.Resources.Under(d.Name) {
 		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
 			return true
@@ -111,17 +114,18 @@ func full(w *model.World, d *model.Definition) bool {
 	return false
 }
 
-// cloneStatus tells how far a copy is. Without one the answer is 404, upon which clients make it.
+// cloneStatus returns the progress of a clone. If the clone does not exist, the response is 404, and clients
+// then create it.
 func cloneStatus(w *model.World, r *routes.Request) (any, error) {
 	source, name := r.Param("resource"), r.Param("clone")
 	d, ok := w.Definitions.Get(name)
 	if !ok || d.Clone == nil || model.Key(d.Clone.Source) != model.Key(source) {
-		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is no clone of '%s'.", name, source).
-			Because("there is no copy of that name").Fix("Make one with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
+		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is not a clone of '%s'.", name, source).
+			Because("no clone has that name").Fix("Create the clone with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
 	}
 	out := v1.ResourceDefinitionCloneStatus{Status: "CLONING"}
 	switch {
-	case d.Clone.Failed, full(w, d):
+	case d.Clone.Failed, isOutOfSpace(w, d):
 		out.Status = "FAILED"
 	case d.Clone.Snapshot == "" || cloning.IsComplete(w, d):
 		out.Status = "COMPLETE"

@@ -25,21 +25,21 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.Snapshot)
 	in.ResourceName = r.Param("resource")
 	r.TakeSnapshots = tx.NewUUID()
-	created, notes, err := Order(tx, in, r.TakeSnapshots)
+	created, notes, err := Request(tx, in, r.TakeSnapshots)
 	return append([]v1.ApiCallRc{created}, notes...), err
 }
 
-// createMulti takes snapshots of several resources at the same moment.
+// createMulti takes snapshots of several resources at the same point in time.
 func createMulti(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.CreateMultiSnapshotRequest)
 	if len(in.Snapshots) == 0 {
-		return nil, apierror.New(v1.FailInvalidRequest, "No snapshots are asked for.").
-			Because("field 'snapshots' is empty").Fix("Name at least one resource and the snapshot's name.")
+		return nil, apierror.New(v1.FailInvalidRequest, "The request specifies no snapshots.").
+			Because("field 'snapshots' is empty").Fix("Specify at least one resource and a snapshot name.")
 	}
 	r.TakeSnapshots = tx.NewUUID()
 	var out []v1.ApiCallRc
 	for _, s := range in.Snapshots {
-		created, notes, err := Order(tx, s, r.TakeSnapshots)
+		created, notes, err := Request(tx, s, r.TakeSnapshots)
 		if err != nil {
 			return nil, err
 		}
@@ -48,9 +48,9 @@ func createMulti(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return out, nil
 }
 
-// Order stores what snapshot is to be taken; nothing is taken where any part is impossible.
-// The notes are about nodes that are left out.
-func Order(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
+// Request records a snapshot that is to be taken. It fails as a whole if any required part cannot be taken.
+// The notes are warnings about skipped nodes.
+func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, notes []v1.ApiCallRc, err error) {
 	d, err := resourcedefinition.Find(tx.World, in.ResourceName)
 	if err != nil {
 		return created, nil, err
@@ -58,10 +58,10 @@ func Order(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, no
 	if f := name.CheckSnapshot(in.Name); f != nil {
 		return created, nil, f
 	}
-	if _, taken := tx.Snapshots.Get(d.Name, in.Name); taken {
+	if _, exists := tx.Snapshots.Get(d.Name, in.Name); exists {
 		return created, nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, in.Name)).Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
 	}
-	replicas, notes, err := sources(tx.World, d, in.Nodes)
+	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes)
 	if err != nil {
 		return created, nil, err
 	}
@@ -82,33 +82,33 @@ func nodesOf(replicas []*model.Resource) []string {
 	return out
 }
 
-// sources are the replicas of which a snapshot is taken: those on the nodes asked for, all of
-// which must be able to, or all good ones. What is left out is told.
-func sources(w *model.World, d *model.Definition, nodes []string) ([]*model.Resource, []v1.ApiCallRc, error) {
+// sourceReplicas returns the replicas to snapshot. If nodes are specified, all of their replicas must be
+// usable. Otherwise it returns all usable replicas and a warning for each skipped replica.
+func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*model.Resource, []v1.ApiCallRc, error) {
 	var out []*model.Resource
 	var notes []v1.ApiCallRc
 	if len(nodes) > 0 {
 		for i, n := range nodes {
 			if slices.ContainsFunc(nodes[:i], func(o string) bool { return model.Key(o) == model.Key(n) }) {
-				continue // it was named twice
+				continue // duplicate node name
 			}
 			r, ok := w.Resources.Get(d.Name, n)
 			if !ok {
 				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
 			}
-			if f := unfit(w, r); f != nil {
+			if f := checkSource(w, r); f != nil {
 				return nil, nil, f
 			}
 			out = append(out, r)
 		}
 		return out, nil, nil
 	}
-	var first *apierror.Error
+	var firstErr *apierror.Error
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless != model.Diskful || r.Deleting != nil {
 			continue
 		}
-		f := unfit(w, r)
+		f := checkSource(w, r)
 		if f == nil {
 			out = append(out, r)
 			continue
@@ -117,8 +117,8 @@ func sources(w *model.World, d *model.Definition, nodes []string) ([]*model.Reso
 			// No other disk has this data, so a snapshot without it would not protect the resource.
 			return nil, nil, f
 		}
-		if first == nil {
-			first = f
+		if firstErr == nil {
+			firstErr = f
 		}
 		rc := f.RC()
 		rc.RetCode = rc.RetCode&^v1.MaskBitsType | v1.MaskWarn
@@ -128,19 +128,19 @@ func sources(w *model.World, d *model.Definition, nodes []string) ([]*model.Reso
 	switch {
 	case len(out) > 0:
 		return out, notes, nil
-	case first != nil:
-		return nil, nil, first
+	case firstErr != nil:
+		return nil, nil, firstErr
 	}
-	return nil, nil, apierror.New(v1.FailNotFoundResource, "Resource '%s' has no replica with a disk.", d.Name).
-		Because("a snapshot is taken of the storage of a replica").Fix("Create a replica first.").Ref("RscDfn", d.Name)
+	return nil, nil, apierror.New(v1.FailNotFoundResource, "Resource '%s' has no diskful replica.", d.Name).
+		Because("a snapshot is taken of the storage of a diskful replica").Fix("Create a replica first.").Ref("RscDfn", d.Name)
 }
 
-// fullPercent is the fill of a thin pool beyond which no snapshot is taken: what is written
-// afterwards needs new space.
+// fullPercent is the usage of a thin pool above which no snapshot is taken, because later writes would need
+// new space.
 const fullPercent = 98
 
-// filled is how full a pool is, in percent: its data or its metadata.
-func filled(st *model.PoolStatus) float64 {
+// usedPercent returns the data or metadata usage of a pool, whichever is higher.
+func usedPercent(st *model.PoolStatus) float64 {
 	out := max(0, st.DataPercent, st.MetaPercent)
 	if st.TotalKiB > 0 {
 		out = max(out, 100*float64(st.TotalKiB-st.FreeKiB)/float64(st.TotalKiB))
@@ -148,42 +148,42 @@ func filled(st *model.PoolStatus) float64 {
 	return out
 }
 
-// unfit says why no snapshot can be taken of a replica now; nil where it can.
-func unfit(w *model.World, r *model.Resource) *apierror.Error {
-	bad := func(code v1.Code, why, fix string) *apierror.Error {
-		return apierror.New(code, "No snapshot can be taken of %s.", describe.ResourceName(r.Definition, r.Node)).
-			Because("%s", why).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
+// checkSource returns the reason why a replica cannot be snapshotted now, or nil if it can.
+func checkSource(w *model.World, r *model.Resource) *apierror.Error {
+	reject := func(code v1.Code, reason, fix string) *apierror.Error {
+		return apierror.New(code, "Cannot take a snapshot of %s.", describe.ResourceName(r.Definition, r.Node)).
+			Because("%s", reason).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 	}
 	if !w.Online(r.Node) {
-		return bad(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node), "Bring its satellite back, or name other nodes.")
+		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node), "Bring its satellite online, or specify other nodes.")
 	}
-	if why := snapshotting.UnsupportedReason(w, r); why != "" {
-		return bad(v1.FailSnapshotsNotSupported, why, "Use a storage pool whose kind takes snapshots: "+capability.Names(capability.Snapshots)+".")
+	if reason := snapshotting.UnsupportedReason(w, r); reason != "" {
+		return reject(v1.FailSnapshotsNotSupported, reason, "Use a storage pool of a kind that supports snapshots: "+capability.Names(capability.Snapshots)+".")
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
-		return bad(v1.FailSnapshotNotUptodate, "its data is not up to date", "Wait until 'resource list' shows it as UpToDate, or name other nodes.")
+		return reject(v1.FailSnapshotNotUptodate, "its data is not up to date", "Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
 	}
-	if why := snapshotting.FullCopyReason(w, r); why != "" {
-		if by := user(w, r); by != "" {
-			return bad(v1.FailInUse, "all its data would have to be copied while nobody writes, and it is in use on node '"+by+"' ("+why+")",
-				"Stop what uses it and repeat the command; or keep such volumes on btrfs, on xfs made with reflink=1, or in a pool of another kind.")
+	if reason := snapshotting.FullCopyReason(w, r); reason != "" {
+		if node := nodeUsing(w, r); node != "" {
+			return reject(v1.FailInUse, "all of its data would have to be copied without concurrent writes, but it is in use on node '"+node+"' ("+reason+")",
+				"Stop the application that uses it and repeat the command, or store such volumes on btrfs, on xfs with reflink=1, or in a pool of another kind.")
 		}
 	}
 	for _, v := range r.Volumes {
 		st, ok := w.PoolStatus.Get(r.Node, v.Pool)
 		if ok && st.Problem != nil {
-			return bad(st.Problem.RetCode, st.Problem.Message+": "+st.Problem.Cause, st.Problem.Correction)
+			return reject(st.Problem.RetCode, st.Problem.Message+": "+st.Problem.Cause, st.Problem.Correction)
 		}
-		if ok && filled(st) > fullPercent {
-			return bad(v1.FailNotEnoughFreeSpace, fmt.Sprintf("storage pool '%s' is %.0f %% full, and what is written after a snapshot needs new space",
-				v.Pool, filled(st)), "Extend the pool, or delete old snapshots.")
+		if ok && usedPercent(st) > fullPercent {
+			return reject(v1.FailNotEnoughFreeSpace, fmt.Sprintf("storage pool '%s' is %.0f %% full, and writes after a snapshot need additional space",
+				v.Pool, usedPercent(st)), "Extend the pool, or delete old snapshots.")
 		}
 	}
 	return nil
 }
 
-// user is a node that uses the data of a replica; empty for none.
-func user(w *model.World, r *model.Resource) string {
+// nodeUsing returns a node that uses the data of a replica, or "".
+func nodeUsing(w *model.World, r *model.Resource) string {
 	for _, o := range replica.Replicas(w, r.Definition) {
 		shared := r.DRBD != nil || o.Node == r.Node
 		if shared && (replica.IsInUse(w, o) || snapshotting.MayBePrimary(w, o)) {
@@ -204,7 +204,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	for key := range in.OverrideProps {
 		if strings.EqualFold(key, snapshotting.KeySequence) {
 			return nil, apierror.New(v1.FailInvalidProp, "Property '%s' of a snapshot cannot be set.", key).
-				Because("it orders the snapshots of a resource").Fix("Leave it out.")
+				Because("it determines the order of a resource's snapshots").Fix("Omit the property.")
 		}
 	}
 	props, out, err := apicall.ModifyProps(prop.Snapshot, s.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)

@@ -11,18 +11,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// restoreVolumes makes the volume definitions of a snapshot in another resource definition.
+// restoreVolumes creates the volume definitions of a snapshot in another resource definition.
 func restoreVolumes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	s, to, err := restored(tx, r)
+	s, to, err := findSourceAndTarget(tx, r)
 	if err != nil {
 		return nil, err
 	}
 	return restoring.CreateVolumeDefinitions(tx, s, to)
 }
 
-// restoreResource makes replicas of another resource with the data of a snapshot.
+// restoreResource creates replicas of another resource from the data of a snapshot.
 func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-	s, to, err := restored(tx, r)
+	s, to, err := findSourceAndTarget(tx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -30,16 +30,16 @@ func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: to, Nodes: in.Nodes, Pools: in.StorPoolRename})
 }
 
-// restored finds the snapshot of a request, and the resource definition that it goes into.
-func restored(tx *model.Tx, r *routes.Request) (*model.SnapshotDefinition, *model.Definition, error) {
+// findSourceAndTarget returns the snapshot in a request and the resource definition to restore it into.
+func findSourceAndTarget(tx *model.Tx, r *routes.Request) (*model.SnapshotDefinition, *model.Definition, error) {
 	s, err := find(tx.World, r)
 	if err != nil {
 		return nil, nil, err
 	}
 	in := r.Body.(*v1.SnapshotRestore)
 	if in.ToResource == "" {
-		return nil, nil, apierror.New(v1.FailInvalidResourceName, "The request does not say what the snapshot is to be restored into.").
-			Because("field 'to_resource' is missing").Fix("Name a resource definition without resources.")
+		return nil, nil, apierror.New(v1.FailInvalidResourceName, "The request does not specify which resource to restore the snapshot into.").
+			Because("field 'to_resource' is missing").Fix("Specify a resource definition without resources.")
 	}
 	to, err := resourcedefinition.Find(tx.World, in.ToResource)
 	return s, to, err

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// safetyPrefix begins the names of the snapshots that keep what a rollback takes away.
+// safetyPrefix is the name prefix of safety snapshots, which preserve the data that a rollback replaces.
 const safetyPrefix = "safety-snap-"
 
 func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -26,8 +26,8 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		switch strings.ToLower(in.ZfsRollbackStrategy) {
 		case "", "rollback", "clone", "dynamic":
 		default:
-			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is no way to roll back.", in.ZfsRollbackStrategy).
-				Because("field 'zfs_rollback_strategy' has an unknown value").Fix("Use rollback, clone or dynamic, or leave it out.")
+			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid rollback strategy.", in.ZfsRollbackStrategy).
+				Because("field 'zfs_rollback_strategy' has an unknown value").Fix("Use rollback, clone or dynamic, or omit the field.")
 		}
 	}
 	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.IsReversible(d) && s.Name == d.Rollback.Safety {
@@ -36,23 +36,24 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return RollBack(tx, s, r)
 }
 
-// cancelRollback serves a rollback to the safety snapshot of a rollback that is still waiting.
+// cancelRollback cancels a rollback that is still waiting. The user requests that by rolling back to its
+// safety snapshot.
 func cancelRollback(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := rollback.Cancel(tx, d, safety); err != nil {
 		return nil, err
 	}
-	refillWhenCleared(r, d.Name)
+	continueAfterRemoval(r, d.Name)
 	return []v1.ApiCallRc{{RetCode: v1.Modified, ObjRefs: map[string]string{"RscDfn": d.Name},
-		Message: "The rollback of resource '" + d.Name + "' is cancelled; it gets its previous data back."}}, nil
+		Message: "The rollback of resource '" + d.Name + "' is canceled; its previous data will be restored."}}, nil
 }
 
-func refillWhenCleared(r *routes.Request, definition string) {
+func continueAfterRemoval(r *routes.Request, definition string) {
 	r.When = func(w *model.World) bool { return rollback.OldReplicasRemoved(w, definition) }
-	r.Last = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Continue(tx, definition) }
+	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) { return rollback.Continue(tx, definition) }
 }
 
-// RollBack takes a resource back to one of its snapshots. What is there is kept in a safety snapshot
-// until the replicas have been made anew. The request is told what is to be taken, and what comes then.
+// RollBack rolls a resource back to one of its snapshots. The current data is kept in a safety snapshot until
+// the replicas have been recreated. RollBack stores the snapshot to take and the follow-up steps in r.
 func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, s.Definition)
 	if err != nil {
@@ -63,16 +64,16 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 	}
 	safety := snapshotting.FreeName(tx.World, d.Name, safetyPrefix+strings.ReplaceAll(tx.NewUUID(), "-", "")[:10])
 	r.TakeSnapshots = tx.NewUUID()
-	_, notes, err := Order(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, r.TakeSnapshots)
+	_, notes, err := Request(tx, v1.Snapshot{ResourceName: d.Name, Name: safety}, r.TakeSnapshots)
 	if err != nil {
 		return nil, err
 	}
-	ordered, _ := tx.Snapshots.Get(d.Name, safety)
-	marked := *ordered
+	requested, _ := tx.Snapshots.Get(d.Name, safety)
+	marked := *requested
 	marked.Safety = &model.Safety{Target: s.Name}
 	tx.PutSnapshot(&marked)
 	r.Then = func(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
-		return nil, giveWay(tx, d.Name, s.Name, safety, r.Taken.InUse[model.Key(d.Name)])
+		return nil, startRollback(tx, d.Name, s.Name, safety, r.SnapshotResult.InUse[model.Key(d.Name)])
 	}
 	r.Undo = func(tx *model.Tx) error {
 		if unused, ok := tx.Snapshots.Get(d.Name, safety); ok {
@@ -80,22 +81,22 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 		}
 		return nil
 	}
-	refillWhenCleared(r, d.Name)
-	rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Resource '" + d.Name + "' goes back to snapshot '" + s.Name + "'.",
-		Details: "What was written since is lost then; snapshot '" + safety + "' keeps it until all replicas are there.", ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name}}
+	continueAfterRemoval(r, d.Name)
+	rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Resource '" + d.Name + "' is being rolled back to snapshot '" + s.Name + "'.",
+		Details: "All data written since then will be lost; snapshot '" + safety + "' preserves it until all replicas have been recreated.", ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name}}
 	return append([]v1.ApiCallRc{rc}, notes...), nil
 }
 
-// giveWay begins the rollback, with both snapshots as they are by then.
-func giveWay(tx *model.Tx, definition, name, safety string, used []string) error {
+// startRollback starts the rollback with the current state of both snapshots.
+func startRollback(tx *model.Tx, definition, name, safety string, inUseOn []string) error {
 	d, err := resourcedefinition.Find(tx.World, definition)
 	if err != nil {
 		return err
 	}
 	s, ok := tx.Snapshots.Get(definition, name)
-	kept, taken := tx.Snapshots.Get(definition, safety)
-	if !ok || !taken {
+	safetySnapshot, hasSafety := tx.Snapshots.Get(definition, safety)
+	if !ok || !hasSafety {
 		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(definition, name), "RscDfn", definition, "Snapshot", name)
 	}
-	return rollback.Start(tx, d, s, kept, used)
+	return rollback.Start(tx, d, s, safetySnapshot, inUseOn)
 }

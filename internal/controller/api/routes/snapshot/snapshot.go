@@ -1,5 +1,5 @@
-// Package snapshot is the API of snapshots: those there are, their creation, properties and
-// deletion, and what is made from them.
+// Package snapshot implements the endpoints that list, create, modify and delete snapshots, and that restore,
+// roll back or clone resources from them.
 package snapshot
 
 import (
@@ -20,7 +20,7 @@ import (
 
 const path = "/resource-definitions/{resource}/snapshots"
 
-// Routes lists the calls of the object.
+// Routes returns the snapshot endpoints.
 func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: "/view/snapshots", Read: view},
@@ -38,7 +38,7 @@ func Routes() []routes.Route {
 		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-rollback/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskModify,
 			Body: routes.New[v1.SnapshotRollback], Optional: true, Write: rollBack},
 		{Method: "POST", Path: "/resource-definitions/{resource}/clone", Success: 201, Mask: v1.MaskResourceDefinition | v1.MaskCreate,
-			Body: routes.New[v1.ResourceDefinitionCloneRequest], Write: clone, Answer: cloneStarted},
+			Body: routes.New[v1.ResourceDefinitionCloneRequest], Write: clone, WrapSuccess: cloneStarted},
 		{Method: "GET", Path: "/resource-definitions/{resource}/clone/{clone}", Read: cloneStatus},
 	}
 }
@@ -47,8 +47,8 @@ func view(w *model.World, r *routes.Request) (any, error) {
 	nodes, names := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
 	out := []v1.Snapshot{}
 	for s := range w.Snapshots.All {
-		on := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool { return nodes.Has(n.Node) })
-		if on && names.Has(s.Definition) {
+		onNode := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool { return nodes.Has(n.Node) })
+		if onNode && names.Has(s.Definition) {
 			out = append(out, render.Snapshot(w, s))
 		}
 	}
@@ -75,8 +75,8 @@ func get(w *model.World, r *routes.Request) (any, error) {
 	return render.Snapshot(w, s), nil
 }
 
-// remove marks the parts of a snapshot for deletion, all or those of some nodes; each
-// satellite's report takes one of them away, and the snapshot goes with the last.
+// remove marks a snapshot for deletion on all nodes or on the requested nodes. Each node's part is removed
+// when its satellite reports the deletion, and the snapshot is removed with the last part.
 func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	rd, name := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, name)
@@ -85,8 +85,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	var nodes []string
 	var out []v1.ApiCallRc
-	if asked := r.List("nodes"); len(asked) > 0 {
-		for _, n := range asked {
+	if requested := r.List("nodes"); len(requested) > 0 {
+		for _, n := range requested {
 			if part, has := s.On(n); has {
 				nodes = append(nodes, part.Node)
 				continue
@@ -101,38 +101,38 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if len(nodes) == 0 {
 		return out, nil
 	}
-	if err := inUse(tx.World, s, nodes); err != nil {
+	if err := checkDeletable(tx.World, s, nodes); err != nil {
 		return nil, err
 	}
 	snapshotting.Delete(tx, s, nodes...)
 	return append([]v1.ApiCallRc{apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
 }
 
-// inUse says what needs the parts of a snapshot on some nodes; nil for nothing.
-func inUse(w *model.World, s *model.SnapshotDefinition, nodes []string) error {
+// checkDeletable returns an error if the snapshot is still needed on any of the nodes.
+func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string) error {
 	if s.Group != "" {
-		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
 			Because("it is still being taken").Fix("Repeat the command when 'snapshot list -r %s' shows it as Successful.", s.Definition).
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	for _, n := range nodes {
-		if to, copying := restoring.RestoringReplica(w, s, n); copying {
-			return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
-				Because("resource '%s' is being made from it on node '%s'", to.Definition, n).
-				Fix("Repeat the command when 'resource list -r %s' shows it as made, or delete that resource first.", to.Definition).
+		if to, inProgress := restoring.RestoringReplica(w, s, n); inProgress {
+			return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+				Because("resource '%s' is being restored from it on node '%s'", to.Definition, n).
+				Fix("Repeat the command when 'resource list -r %s' shows it as created, or delete that resource first.", to.Definition).
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
 		}
 	}
 	if t := snapshotting.TransferUsing(w, s); t != nil {
-		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
-			Because("a %s with remote '%s' needs it", t.Kind, t.Remote).
-			Fix("Repeat the command when 'backup list %s' shows that as ended, or end it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("a %s with remote '%s' needs it", routes.TransferKindName(t.Kind), t.Remote).
+			Fix("Repeat the command when 'backup list %s' shows that it has finished, or abort it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	if rollback.IsSnapshotNeeded(w, s) {
-		return apierror.New(v1.FailInUse, "Snapshot '%s' of resource '%s' is not deleted.", s.Name, s.Definition).
-			Because("a rollback of the resource is under way, which needs it").
-			Fix("Repeat the command when 'resource list -r %s' shows the resource as made.", s.Definition).
+		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
+			Because("a running rollback of the resource needs it").
+			Fix("Repeat the command when 'resource list -r %s' shows the resource as created.", s.Definition).
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	return nil

@@ -9,12 +9,13 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// checkNodeType keeps special nodes and their kinds of pools to each other.
+// checkNodeType ensures that special nodes have only their own kinds of storage pools, and that those kinds
+// exist only on special nodes.
 func checkNodeType(n *model.Node, k v1.ProviderKind) error {
-	needs := capability.Of(k).NodeType
-	if needs == string(n.Type) || needs == "" && !n.Type.Special() {
+	required := capability.Of(k).NodeType
+	if required == string(n.Type) || required == "" && !n.Type.Special() {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidNodeType, "Node '%s' cannot have a storage pool of kind %s.", n.Name, k).
-		Because("field 'provider_kind' does not fit the node type %s", n.Type).Fix("Use a node of type %s.", cmp.Or(needs, string(model.NodeSatellite)))
+		Because("field 'provider_kind' is incompatible with the node type %s", n.Type).Fix("Use a node of type %s.", cmp.Or(required, string(model.NodeSatellite)))
 }

@@ -27,7 +27,7 @@ func definitionRoutes() []routes.Route {
 func listDefinitions(w *model.World, r *routes.Request) (any, error) {
 	out := []v1.StoragePoolDefinition{}
 	for p := range w.PoolDefinitions.All {
-		// LINSTOR does not list the pool of replicas without a disk, though it can be asked for.
+		// LINSTOR omits the default diskless pool from the list, although it can be requested by name.
 		if model.Key(p.Name) != model.Key(model.DefaultDisklessPool) {
 			out = append(out, render.PoolDefinition(p))
 		}
@@ -97,7 +97,7 @@ func removeDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if isDefault(n) {
 		return nil, apierror.New(v1.FailInUse, "Storage pool definition '%s' cannot be deleted.", p.Name).
-			Because("every cluster has it").Fix("Nothing needs to be done.")
+			Because("every cluster has it").Fix("No action is needed.")
 	}
 	tx.DeletePoolDefinition(n)
 	return []v1.ApiCallRc{apicall.Deleted(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, nil

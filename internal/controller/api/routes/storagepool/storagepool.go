@@ -1,4 +1,4 @@
-// Package storagepool is the API of storage pools and their definitions.
+// Package storagepool implements the endpoints for storage pools and storage pool definitions.
 package storagepool
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Routes lists the calls of the object.
+// Routes returns the storage pool endpoints.
 func Routes() []routes.Route {
 	const path = "/nodes/{node}/storage-pools"
 	return append([]routes.Route{
@@ -76,8 +76,8 @@ func get(w *model.World, r *routes.Request) (any, error) {
 	return render.Pool(w, p), nil
 }
 
-// backing unites the old ways to say what a pool is made of.
-func backing(props map[string]string) map[string]string {
+// normalizeBacking converts the legacy properties for the backing storage of a pool to model.KeyPoolBacking.
+func normalizeBacking(props map[string]string) map[string]string {
 	out := map[string]string{}
 	var vg, thin string
 	for k, v := range props {
@@ -102,21 +102,21 @@ func backing(props map[string]string) map[string]string {
 }
 
 func checkBacking(k v1.ProviderKind, b string) error {
-	row := capability.Of(k)
-	if !row.Has(capability.Implemented) {
+	caps := capability.Of(k)
+	if !caps.Has(capability.Implemented) {
 		return apierror.New(v1.FailInvalidStorageDriver, "Storage pools of kind '%s' are not supported.", k).
 			Because("field 'provider_kind' has an unknown value").
 			Fix("Use %s.", capability.Names(capability.Implemented))
 	}
-	why := row.CheckBacking(b)
-	if b == "" && !row.Has(capability.Diskless) {
-		why = "property '" + model.KeyPoolBacking + "' is missing"
+	reason := caps.CheckBacking(b)
+	if b == "" && !caps.Has(capability.Diskless) {
+		reason = "property '" + model.KeyPoolBacking + "' is missing"
 	}
-	if why == "" {
+	if reason == "" {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidProp, "The storage pool needs to know what it is made of.").
-		Because("%s", why).Fix("For kind %s give %s in '%s'.", k, row.Backing.Help, model.KeyPoolBacking)
+	return apierror.New(v1.FailInvalidProp, "The backing storage of the storage pool is missing or invalid.").
+		Because("%s", reason).Fix("For kind %s, specify %s in '%s'.", k, caps.Backing.Help, model.KeyPoolBacking)
 }
 
 func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -133,7 +133,7 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Ref("Node", n.Name).Ref("StorPoolDfn", in.StoragePoolName)
 	}
 	if !n.Type.HasSatellite() {
-		return nil, apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and can hold no storage pool.", n.Name).
+		return nil, apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot have storage pools.", n.Name).
 			Because("its type is %s", n.Type).Fix("Change the node's type to Satellite or Combined.")
 	}
 	p, err := newPool(tx, n, in)
@@ -150,22 +150,22 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 }
 
 func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, error) {
-	given := backing(in.Props)
-	if err := checkBacking(in.ProviderKind, given[model.KeyPoolBacking]); err != nil {
+	requested := normalizeBacking(in.Props)
+	if err := checkBacking(in.ProviderKind, requested[model.KeyPoolBacking]); err != nil {
 		return nil, err
 	}
 	if err := checkNodeType(n, in.ProviderKind); err != nil {
 		return nil, err
 	}
 	if in.ProviderKind == v1.ProviderKindEbsInit || in.ProviderKind == v1.ProviderKindEbsTarget {
-		if _, err := remote.Find(tx.World, given[model.KeyPoolBacking], model.RemoteEBS); err != nil {
+		if _, err := remote.Find(tx.World, requested[model.KeyPoolBacking], model.RemoteEBS); err != nil {
 			return nil, err
 		}
 	}
-	if err := checkTaken(tx.World, n.Name, in.ProviderKind, given[model.KeyPoolBacking]); err != nil {
+	if err := checkBackingUnused(tx.World, n.Name, in.ProviderKind, requested[model.KeyPoolBacking]); err != nil {
 		return nil, err
 	}
-	props, _, err := apicall.ModifyProps(prop.StoragePool, nil, given, nil, nil)
+	props, _, err := apicall.ModifyProps(prop.StoragePool, nil, requested, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -182,14 +182,14 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 		Props: props, SharedSpace: shared, ExternalLocking: in.ExternalLocking}, nil
 }
 
-// checkTaken refuses a second pool on the same storage of a node: the two would
-// promise the same space, and one could not tell its volumes from the other's.
-func checkTaken(w *model.World, n string, k v1.ProviderKind, b string) error {
+// checkBackingUnused rejects a second pool on the same backing storage of a node. Both pools would count the
+// same space, and neither could distinguish its own volumes from those of the other.
+func checkBackingUnused(w *model.World, n string, k v1.ProviderKind, b string) error {
 	for p := range w.Pools.Under(n) {
 		if p.Kind == k && capability.Of(k).SameBacking(p.Props[model.KeyPoolBacking], b) {
-			return apierror.New(v1.FailExistsStoragePool, "'%s' is already the storage of pool '%s' on node '%s'.", b, p.Name, n).
-				Because("two storage pools on the same storage would promise the same space twice").
-				Fix("Use the existing pool, or other storage.")
+			return apierror.New(v1.FailExistsStoragePool, "'%s' is already the backing storage of pool '%s' on node '%s'.", b, p.Name, n).
+				Because("two storage pools on the same backing storage would count the same space twice").
+				Fix("Use the existing pool or different backing storage.")
 		}
 	}
 	return nil
@@ -207,9 +207,9 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b, set := in.OverrideProps[model.KeyPoolBacking]; set && b != p.Props[model.KeyPoolBacking] && inUse(tx.World, p) > 0 {
+	if b, set := in.OverrideProps[model.KeyPoolBacking]; set && b != p.Props[model.KeyPoolBacking] && countResources(tx.World, p) > 0 {
 		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' cannot be moved to '%s'.", p.Name, p.Node, b).
-			Because("it holds volumes").Fix("Move or delete its volumes first.")
+			Because("it contains volumes").Fix("Move or delete its volumes first.")
 	}
 	props, msgs, err := apicall.ModifyProps(prop.StoragePool, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
@@ -219,7 +219,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if props[model.KeyPoolBacking] != p.Props[model.KeyPoolBacking] {
-		delete(props, model.KeyPoolIdentity) // that of the former storage
+		delete(props, model.KeyPoolIdentity) // it identifies the previous storage
 	}
 	next := *p
 	next.Props = props
@@ -227,7 +227,7 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return append([]v1.ApiCallRc{apicall.Modified(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, msgs...), nil
 }
 
-func inUse(w *model.World, p *model.Pool) int {
+func countResources(w *model.World, p *model.Pool) int {
 	n := 0
 	for range w.ResourcesIn(p.Node, p.Name) {
 		n++
@@ -243,16 +243,16 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if model.Key(p.Name) == model.Key(model.DefaultDisklessPool) {
 		return nil, apierror.New(v1.FailInUse, "The storage pool '%s' cannot be deleted.", p.Name).
-			Because("every satellite has it").Fix("Nothing needs to be done.")
+			Because("every satellite has it").Fix("No action is needed.")
 	}
-	if used := inUse(tx.World, p); used > 0 {
+	if used := countResources(tx.World, p); used > 0 {
 		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' is in use.", p.Name, p.Node).
 			Because("number of resources that have volumes in it: %d", used).
 			Fix("Delete or move them first; 'volume list -s %s -n %s' shows them.", p.Name, p.Node)
 	}
-	if kept := snapshotting.CountInPool(tx.World, p.Node, p.Name); kept > 0 {
+	if snapshots := snapshotting.CountInPool(tx.World, p.Node, p.Name); snapshots > 0 {
 		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' is in use.", p.Name, p.Node).
-			Because("number of snapshots that are kept in it: %d", kept).
+			Because("number of snapshots in it: %d", snapshots).
 			Fix("Delete them first; 'snapshot list -n %s' shows them.", p.Node)
 	}
 	tx.DeletePool(p.Node, p.Name)
@@ -260,7 +260,7 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{apicall.Deleted(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, nil
 }
 
-// dropDefinition removes a definition that came with a pool and is of no use any more.
+// dropDefinition deletes a storage pool definition that was created implicitly and is no longer used.
 func dropDefinition(tx *model.Tx, p string) {
 	d, ok := tx.PoolDefinitions.Get(p)
 	if !ok || len(d.Props) > 0 || isDefault(p) {

@@ -1,5 +1,5 @@
-// Package token is the API of the tokens that clients show to be known. Only a hash of
-// each is kept: the answer to its creation is the only place where a token stands.
+// Package token implements the endpoints for API tokens. Only a hash of each token is stored; the token
+// itself appears only in the response to its creation.
 package token
 
 import (
@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// KeyEnabled is the cluster's property that asks for tokens where the configuration lets
-// everybody in.
+// KeyEnabled is the cluster property that enables token authentication even if the configuration sets the
+// open mode.
 const KeyEnabled = model.KeyTokens
 
 const (
@@ -25,11 +25,11 @@ const (
 	mask = v1.MaskControllerConfig
 )
 
-// Routes lists the calls of the object.
+// Routes returns the token endpoints.
 func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "POST", Path: path + "/initialize-token-auth", Success: 201, Mask: mask | v1.MaskCreate, NoWait: true,
-			Body: routes.New[v1.InitAuthTokenRequest], Optional: true, Write: initialise},
+			Body: routes.New[v1.InitAuthTokenRequest], Optional: true, Write: initialize},
 		{Method: "GET", Path: path + "/token", Read: list},
 		{Method: "POST", Path: path + "/token", Success: 201, Mask: mask | v1.MaskCreate, NoWait: true,
 			Body: routes.New[v1.CreateAuthToken], Write: create},
@@ -42,15 +42,15 @@ func Routes() []routes.Route {
 func list(w *model.World, _ *routes.Request) (any, error) {
 	out := v1.AuthTokenListResponse{List: []v1.AuthToken{}}
 	for t := range w.Tokens.All {
-		out.List = append(out.List, v1.AuthToken{ID: t.ID, CreatedAt: stamp(&t.Created), IsActive: !t.Inactive && t.Revoked == nil,
-			DeletedAt: stamp(t.Revoked), ExpiresAt: stamp(t.Expires), Description: t.Description, IpFilter: t.Address,
+		out.List = append(out.List, v1.AuthToken{ID: t.ID, CreatedAt: formatTime(&t.Created), IsActive: !t.Inactive && t.Revoked == nil,
+			DeletedAt: formatTime(t.Revoked), ExpiresAt: formatTime(t.Expires), Description: t.Description, IpFilter: t.Address,
 			IsUserToken: t.Host == "", Role: t.Role, ResourceGroups: t.Groups})
 	}
 	out.Count = int64(len(out.List))
 	return out, nil
 }
 
-func stamp(t *time.Time) string {
+func formatTime(t *time.Time) string {
 	if t == nil {
 		return ""
 	}
@@ -61,13 +61,13 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.CreateAuthToken)
 	t := &model.Token{Description: in.Description, Address: in.IpFilter, Groups: in.ResourceGroups}
 	if in.Description == "" {
-		return nil, invalid("description", errors.New("it is empty"), "Say who or what the token is for.")
+		return nil, invalidField("description", errors.New("it is empty"), "Describe the user or the purpose of the token.")
 	}
 	var err error
-	if t.Role, err = role(tx, in); err != nil {
+	if t.Role, err = parseRole(tx, in); err != nil {
 		return nil, err
 	}
-	if t.Expires, err = expiry(tx.Now, in.ExpiresAt); err != nil {
+	if t.Expires, err = parseExpiry(tx.Now, in.ExpiresAt); err != nil {
 		return nil, err
 	}
 	if err := checkAddress(in.IpFilter); err != nil {
@@ -76,8 +76,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return []v1.ApiCallRc{add(tx, t)}, nil
 }
 
-// role is that of a new token. Clients that know no roles make administrators' tokens.
-func role(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
+// parseRole returns the role of a new token. Clients that do not support roles create administrator tokens.
+func parseRole(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	if in.Role == "" {
 		in.Role = authz.Administrator.String()
 		if len(in.ResourceGroups) > 0 {
@@ -86,10 +86,10 @@ func role(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	}
 	role, err := authz.ParseRole(in.Role)
 	if err != nil {
-		return "", invalid("role", err, "Use reader, pool-creator, operator, provisioner or administrator.")
+		return "", invalidField("role", err, "Use reader, pool-creator, operator, provisioner or administrator.")
 	}
 	if err := authz.CheckRole(role, in.ResourceGroups, len(in.ResourceGroups) > 0); err != nil {
-		return "", invalid("resource_groups", err, "Use the role operator, or leave the resource groups out.")
+		return "", invalidField("resource_groups", err, "Use the role operator, or omit the resource groups.")
 	}
 	for _, g := range in.ResourceGroups {
 		if _, ok := tx.Groups.Get(g); !ok {
@@ -99,32 +99,31 @@ func role(tx *model.Tx, in *v1.CreateAuthToken) (string, error) {
 	return role.String(), nil
 }
 
-// add stores a token and answers its text.
+// add generates and stores a token, and returns the response that contains it.
 func add(tx *model.Tx, t *model.Token) v1.ApiCallRc {
 	text := authz.Token(tx.Random(authz.TokenBytes))
 	t.Hash, t.Created = authz.HashToken(text), tx.Now
 	tx.AddToken(t)
 	return v1.ApiCallRc{RetCode: v1.Created, Message: "New token '" + t.Description + "' created.",
-		Details:    "The token is shown only now.",
-		Correction: "Keep it where only those can read it who may use it.",
+		Details:    "The token is shown only once.",
+		Correction: "Store it where only authorized users can read it.",
 		ObjRefs:    map[string]string{"token": text, "id": strconv.FormatInt(t.ID, 10)}}
 }
 
-// dateLength is that of a date: upstream's clients send a time behind it, which has never
-// counted.
+// dateLength is the length of a date. LINSTOR's clients append a time, which has always been ignored.
 const dateLength = len(time.DateOnly)
 
-// expiry reads a date: the token ends when that day begins in UTC.
-func expiry(now time.Time, text string) (*time.Time, error) {
+// parseExpiry parses an expiry date. The token expires at the start of that day in UTC.
+func parseExpiry(now time.Time, text string) (*time.Time, error) {
 	if text == "" {
 		return nil, nil
 	}
 	at, err := time.Parse(time.DateOnly, text[:min(len(text), dateLength)])
 	if err != nil {
-		return nil, invalid("expires_at", errors.New("'"+text+"' is no date"), "Write it as YYYY-MM-DD.")
+		return nil, invalidField("expires_at", errors.New("'"+text+"' is not a valid date"), "Use the format YYYY-MM-DD.")
 	}
 	if !at.After(now) {
-		return nil, invalid("expires_at", errors.New("that day has begun already"), "Give a later day, or none.")
+		return nil, invalidField("expires_at", errors.New("the date is not in the future"), "Specify a later date, or omit it.")
 	}
 	return &at, nil
 }
@@ -134,16 +133,16 @@ func checkAddress(text string) error {
 		return nil
 	}
 	if _, err := netip.ParseAddr(text); err != nil {
-		return invalid("ip_filter", errors.New("'"+text+"' is no IP address"), "Give one address, without a mask or a port.")
+		return invalidField("ip_filter", errors.New("'"+text+"' is not a valid IP address"), "Specify a single address without a mask or a port.")
 	}
 	return nil
 }
 
-func invalid(field string, why error, fix string) error {
-	return apierror.New(v1.FailInvalidRequest, "The token cannot be like this.").Because("field '%s': %v", field, why).Fix("%s", fix)
+func invalidField(field string, cause error, fix string) error {
+	return apierror.New(v1.FailInvalidRequest, "The token settings are not valid.").Because("field '%s': %v", field, cause).Fix("%s", fix)
 }
 
-// find gives a copy of the token that a call names.
+// find returns a copy of the token in a request.
 func find(tx *model.Tx, r *routes.Request) (*model.Token, error) {
 	id, err := strconv.ParseInt(r.Param("token"), 10, 64)
 	if err == nil {
@@ -152,8 +151,8 @@ func find(tx *model.Tx, r *routes.Request) (*model.Token, error) {
 			return &next, nil
 		}
 	}
-	return nil, apierror.New(v1.FailNotFoundCryptKey, "There is no token %s.", r.Param("token")).
-		Because("no token has this number, or it was revoked").Fix("See 'token list' for the numbers.")
+	return nil, apierror.New(v1.FailNotFoundCryptKey, "Token %s does not exist.", r.Param("token")).
+		Because("no token has this ID, or it was revoked").Fix("See 'token list' for the IDs.")
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -186,20 +185,20 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	now := tx.Now
 	t.Revoked = &now
 	tx.PutToken(t)
-	return []v1.ApiCallRc{apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; nobody can use it any more.")}, nil
+	return []v1.ApiCallRc{apicall.Info(v1.Deleted, "Token '"+t.Description+"' revoked; it can no longer be used.")}, nil
 }
 
-// initialise is how upstream's clients begin to use tokens: it asks for them where the
-// configuration lets everybody in, and gives the caller the first one.
-func initialise(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
+// initialize implements the request with which LINSTOR's clients enable token authentication. It requires
+// tokens even in the open mode, and returns the first token to the caller.
+func initialize(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.InitAuthTokenRequest)
 	if in.OnlySatellites {
-		return []v1.ApiCallRc{apicall.Info(v1.WarnNoEffect, "Satellites need no tokens of the API here; nothing was done.")}, nil
+		return []v1.ApiCallRc{apicall.Info(v1.WarnNoEffect, "Satellites do not need API tokens; nothing was changed.")}, nil
 	}
 	for t := range tx.Tokens.All {
 		if t.Host == "" && t.Valid(tx.Now) && tx.Props()[KeyEnabled] == "True" {
-			return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "Tokens are in use already; nothing was done.",
-				Correction: "Use 'token create' for one more."}}, nil
+			return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "Token authentication is already enabled; nothing was changed.",
+				Correction: "Use 'token create' to create another token."}}, nil
 		}
 	}
 	props := map[string]string{KeyEnabled: "True"}

@@ -1,4 +1,4 @@
-// Package view is the API of the views over all nodes.
+// Package view implements the cluster-wide view and statistics endpoints.
 package view
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Routes lists the views; that of storage pools belongs to the pools.
+// Routes returns the view endpoints. The storage pool view is in package storagepool.
 func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: "/view/resources", Read: resources},
@@ -32,7 +32,7 @@ func count(n func(*model.World) int) func(*model.World, *routes.Request) (any, e
 
 func resources(w *model.World, r *routes.Request) (any, error) {
 	return routes.Stream(func(yield func(any) bool) {
-		for res := range pick(w, r) {
+		for res := range selectReplicas(w, r) {
 			if !yield(render.ResourceWithVolumes(w, res)) {
 				return
 			}
@@ -40,30 +40,32 @@ func resources(w *model.World, r *routes.Request) (any, error) {
 	}), nil
 }
 
-// pick gives the replicas that a request asks for. A page costs a page wherever it lies, unless a
-// filter has to look at all that comes before it.
-func pick(w *model.World, r *routes.Request) iter.Seq[*model.Resource] {
+// selectReplicas returns the replicas that a request asks for. Without filters, the cost of a page does not
+// depend on its offset; with filters, all preceding replicas must be examined.
+func selectReplicas(w *model.World, r *routes.Request) iter.Seq[*model.Resource] {
 	nodes, names, pools := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources"), routes.NameFilter(r, "storage_pools")
 	if len(nodes)+len(names)+len(pools)+len(r.List("props")) == 0 {
 		offset, limit := routes.PageOf(r)
-		return routes.Cut(w.Resources.From(offset), 0, limit)
+		return routes.PageSeq(w.Resources.From(offset), 0, limit)
 	}
 	all := w.Resources.All
 	if len(names) > 0 {
-		all = named(w, names)
+		all = replicasOf(w, names)
 	}
 	offset, limit := routes.PageOf(r)
-	return routes.Cut(func(yield func(*model.Resource) bool) {
+	return routes.PageSeq(func(yield func(*model.Resource) bool) {
 		for res := range all {
-			if nodes.Has(res.Node) && inPools(res, pools) && routes.HasProps(r, render.ResourceProps(res)) && !yield(res) {
+			matches := nodes.Has(res.Node) && inPools(res, pools) && routes.HasProps(r, render.ResourceProps(res))
+			if matches && !yield(res) {
 				return
 			}
 		}
 	}, offset, limit)
 }
 
-// named gives the replicas of some definitions, in the order of all.
-func named(w *model.World, names routes.Filter) iter.Seq[*model.Resource] {
+// replicasOf returns the replicas of the named resource definitions, in the same order as the unfiltered
+// list.
+func replicasOf(w *model.World, names routes.Filter) iter.Seq[*model.Resource] {
 	return func(yield func(*model.Resource) bool) {
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			for res := range w.Resources.Under(name) {

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// TestPages: a page has what the whole list has at its place, with and without filters.
-func TestPages(t *testing.T) {
+// TestPagination checks that a page is the corresponding slice of the full list, with and without filters.
+func TestPagination(t *testing.T) {
 	tx := model.NewWorld().Begin(model.Env{})
 	for d := range 5 {
 		name := fmt.Sprintf("r%d", d)
@@ -60,7 +60,7 @@ func TestPages(t *testing.T) {
 			got = append(got, r.Name+"/"+r.Node)
 		}
 		if strings.Join(got, " ") != want {
-			t.Errorf("%q gives %q, want %q", query, strings.Join(got, " "), want)
+			t.Errorf("query %q returned %q, want %q", query, strings.Join(got, " "), want)
 		}
 	}
 }

@@ -10,89 +10,91 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Action is a change that pages offer: a form, and the API's call that it stands for.
+// Action is a change that the web UI offers. It consists of a form and the API call that the form produces.
 type Action struct {
-	// Name is the action's address below /do/.
+	// Name is the path of the action below /do/.
 	Name string
-	// Verb is what its button says, Title what its page does, with the object's name.
-	Verb  string
-	Title func(url.Values) string
-	Text  string
-	// Fields are what has to be said; the object that it is about is hidden among them.
+	// Button is the label of the submit button. Title returns the page title, including the name of the
+	// object.
+	Button string
+	Title  func(url.Values) string
+	Text   string
+	// Fields returns the form fields. The object of the action is passed in hidden fields.
 	Fields func(Facts, url.Values) []Field
-	Call   func(url.Values) (Call, []Wrong)
-	// Each divides a form that names several objects into the forms of single calls; nil leaves
-	// it whole.
-	Each func(url.Values) []url.Values
-	// AtOnce tells that the form takes a secret. No page repeats a secret, so that a plan could
-	// not be confirmed: the change is tried without effect, and then made.
-	AtOnce bool
-	// Foresee says what follows that no plan of the API tells; nil for nothing.
-	Foresee func(Facts, url.Values) string
-	// Confirm gives what has to be typed once more where data is lost; nil asks for nothing.
+	Call   func(url.Values) (Call, []FieldError)
+	// Split divides a form that names several objects into one form for each call. If it is nil, the form
+	// produces a single call.
+	Split func(url.Values) []url.Values
+	// SkipPlan is set if the form contains a secret. No page repeats a secret, so a plan could not be
+	// confirmed; the action is checked with a dry run and then executed immediately.
+	SkipPlan bool
+	// Warn, if set, returns a consequence of the action that the API's plan does not show.
+	Warn func(Facts, url.Values) string
+	// Confirm, if set, returns the text that the user must type to confirm a loss of data.
 	Confirm func(Facts, url.Values) string
-	// Back leads to what was changed.
+	// Back returns the link to the object of the action.
 	Back func(url.Values) Link
 }
 
-// Field is one input of a form.
+// Field is an input of a form.
 type Field struct {
 	Name, Label, Help string
 	// Kind is text, size, hidden, select or password.
 	Kind    string
 	Value   string
 	Options []Option
-	// Wrong says what is wrong with the value.
-	Wrong string
+	// Error describes why the value is not valid.
+	Error string
 }
 
-// Option is one value of a field to choose from.
+// Option is a selectable value of a field.
 type Option struct{ Value, Text string }
 
-// Wrong is what is wrong with a field.
-type Wrong struct{ Field, Why string }
+// FieldError is a validation error for a form field.
+type FieldError struct{ Field, Message string }
 
-// Call is a call of the API with the command line that does the same.
+// Call is an API request together with the equivalent command line.
 type Call struct {
 	Method, Path string
 	Body         any
 	Command      string
 }
 
-// Do is the page of an action: its form, the plan once it was asked for, and the answer.
-type Do struct {
-	Action, Title, Text, Verb string
-	Fields                    []Field
-	// Confirm is what has to be typed before data is lost; Confirmed what was.
-	Confirm, Confirmed, Unconfirmed string
-	AtOnce                          bool
-	// Command is the same on the command line, with a line for each call.
+// ActionPage is the page of an action: its form, the plan if it has been requested, and the result.
+type ActionPage struct {
+	Action, Title, Text, Button string
+	Fields                      []Field
+	// Confirm is the text that the user must type to confirm a loss of data. ConfirmInput is the text that
+	// was typed, and ConfirmError is shown if it does not match.
+	Confirm, ConfirmInput, ConfirmError string
+	SkipPlan                            bool
+	// Command is the equivalent command line, with one line for each call.
 	Command string
 	Plan    *Plan
-	// LeftOut are the messages of calls that are refused while others can be made.
-	LeftOut []v1.ApiCallRc
-	// Foreseen is what follows that the plan does not tell.
-	Foreseen string
-	// Print identifies the plan that was shown: what has changed since is shown again.
-	Print   string
-	Changed bool
-	// Seen is the revision of the state that the page shows, Since what others have changed of
-	// the same objects after the page before it was shown.
-	Seen  int64
-	Since []Change
-	// Refused are the messages of a call that was not done, Answer those of one that was.
-	Refused, Answer []v1.ApiCallRc
-	// Back leads to where the change began, Next to what it has made.
+	// Skipped contains the errors of the calls that are skipped while the other calls can proceed.
+	Skipped []v1.ApiCallRc
+	// Warning is a consequence of the action that the plan does not show.
+	Warning string
+	// PlanHash identifies the plan that was shown. If the plan has changed since then, it is shown again.
+	PlanHash    string
+	PlanChanged bool
+	// Revision is the revision of the state that the page shows. ConcurrentChanges lists the changes that
+	// other users made to the same objects after the previous page was shown.
+	Revision          int64
+	ConcurrentChanges []Change
+	// Errors contains the messages of the calls that failed, and Results those of the calls that succeeded.
+	Errors, Results []v1.ApiCallRc
+	// Back links to the page on which the action started, and Next links to its result.
 	Back, Next Link
 }
 
-// Actions are all changes that pages offer.
+// Actions returns all actions of the web UI.
 func Actions() []Action {
 	return slices.Concat(volumeActions(), replicaActions(), nodeActions(), interfaceActions(),
 		storageActions(), groupActions(), snapshotActions(), protectionActions(), exportActions(), settingActions())
 }
 
-// FindAction finds an action by its name.
+// FindAction returns the action with the given name.
 func FindAction(name string) (Action, bool) {
 	all := Actions()
 	i := slices.IndexFunc(all, func(a Action) bool { return a.Name == name })
@@ -102,12 +104,12 @@ func FindAction(name string) (Action, bool) {
 	return all[i], true
 }
 
-// Form is an action with the values that are known.
-func (a Action) Form(f Facts, v url.Values) Do {
-	// What the field "name" names does not exist before the change.
+// Form returns the page of an action, filled in with the given values.
+func (a Action) Form(f Facts, v url.Values) ActionPage {
+	// The object in the field "name" does not exist until the action has run.
 	before := maps.Clone(v)
 	delete(before, "name")
-	out := Do{Action: a.Name, Title: a.Title(v), Text: a.Text, Verb: a.Verb, AtOnce: a.AtOnce, Back: a.Back(before), Next: a.Back(v)}
+	out := ActionPage{Action: a.Name, Title: a.Title(v), Text: a.Text, Button: a.Button, SkipPlan: a.SkipPlan, Back: a.Back(before), Next: a.Back(v)}
 	for _, field := range a.Fields(f, v) {
 		if got := v[field.Name]; field.Kind == "hidden" && len(got) > 0 {
 			for _, value := range got {
@@ -116,38 +118,38 @@ func (a Action) Form(f Facts, v url.Values) Do {
 			}
 			continue
 		}
-		// What was left empty stays so: it may differ from what holds now.
+		// A field that the user left empty stays empty, even if that differs from the current value.
 		if got := v[field.Name]; len(got) > 0 && field.Kind != "password" {
 			field.Value = got[0]
 		}
 		out.Fields = append(out.Fields, field)
 	}
-	if a.Foresee != nil {
-		out.Foreseen = a.Foresee(f, v)
+	if a.Warn != nil {
+		out.Warning = a.Warn(f, v)
 	}
 	if a.Confirm != nil {
-		out.Confirm, out.Confirmed = a.Confirm(f, v), v.Get("confirm")
+		out.Confirm, out.ConfirmInput = a.Confirm(f, v), v.Get("confirm")
 	}
 	return out
 }
 
-// Calls are the calls of the API that a form stands for.
-func (a Action) Calls(v url.Values) ([]Call, []Wrong) {
+// Calls returns the API calls for a submitted form.
+func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 	forms := []url.Values{v}
-	if a.Each != nil {
-		forms = a.Each(v)
+	if a.Split != nil {
+		forms = a.Split(v)
 	}
-	if len(forms) > mostCalls {
-		return nil, []Wrong{{Why: "One change takes " + Count(mostCalls, "object") + " at most. Select fewer."}}
+	if len(forms) > maxCalls {
+		return nil, []FieldError{{Message: "An action can change at most " + Count(maxCalls, "object") + ". Select fewer objects."}}
 	}
 	out := make([]Call, 0, len(forms))
 	for _, form := range forms {
-		c, wrong := a.Call(form)
-		if len(wrong) > 0 {
-			return nil, wrong
+		c, invalid := a.Call(form)
+		if len(invalid) > 0 {
+			return nil, invalid
 		}
 		if slices.ContainsFunc(strings.Split(c.Path, "/")[1:], func(part string) bool { return part == "" || part == "." || part == ".." }) {
-			return nil, []Wrong{{Why: "The address of this page does not name what is to be changed. Begin at the page of the object."}}
+			return nil, []FieldError{{Message: "The URL of this page does not specify the object to change. Start from the page of the object."}}
 		}
 		if !safeToPaste(form) {
 			c.Command = ""
@@ -157,10 +159,10 @@ func (a Action) Calls(v url.Values) ([]Call, []Wrong) {
 	return out, nil
 }
 
-// mostCalls bounds what one form has planned, which takes the time of satellites.
-const mostCalls = 200
+// maxCalls limits the number of calls for one form, because planning each call puts load on the satellites.
+const maxCalls = 200
 
-// Secrets are the fields of a form whose values no page may have.
+// Secrets returns the names of the fields whose values must not appear in any page.
 func (a Action) Secrets(f Facts, v url.Values) []string {
 	var out []string
 	for _, field := range a.Fields(f, v) {
@@ -171,45 +173,45 @@ func (a Action) Secrets(f Facts, v url.Values) []string {
 	return out
 }
 
-// Mark notes what is wrong beside the fields, or above the form where no field can be seen.
-func (d *Do) Mark(wrong []Wrong) {
-	for _, w := range wrong {
-		i := slices.IndexFunc(d.Fields, func(f Field) bool { return f.Name == w.Field && f.Kind != "hidden" })
+// SetFieldErrors shows each error next to its field, or above the form if the field is not visible.
+func (p *ActionPage) SetFieldErrors(invalid []FieldError) {
+	for _, w := range invalid {
+		i := slices.IndexFunc(p.Fields, func(f Field) bool { return f.Name == w.Field && f.Kind != "hidden" })
 		switch {
 		case i >= 0:
-			d.Fields[i].Wrong = w.Why
+			p.Fields[i].Error = w.Message
 		case w.Field == "":
-			d.Refused = append(d.Refused, v1.ApiCallRc{Message: w.Why})
+			p.Errors = append(p.Errors, v1.ApiCallRc{Message: w.Message})
 		default:
-			d.Refused = append(d.Refused, v1.ApiCallRc{Message: "The address of this page names no " + w.Field + ". Begin at the page of the object."})
+			p.Errors = append(p.Errors, v1.ApiCallRc{Message: "The URL of this page does not specify a " + w.Field + ". Start from the page of the object."})
 		}
 	}
 }
 
-// Blame notes a refusal beside the fields that it names, or whose values it quotes.
-func (d *Do) Blame(refused []v1.ApiCallRc) {
-	for i := range d.Fields {
-		f := &d.Fields[i]
+// AttributeErrors shows each API error next to the fields that it names or whose values it quotes.
+func (p *ActionPage) AttributeErrors(errs []v1.ApiCallRc) {
+	for i := range p.Fields {
+		f := &p.Fields[i]
 		if f.Kind == "hidden" || f.Value == "" {
 			continue
 		}
-		for _, m := range refused {
-			if (strings.Contains(m.Message+m.Cause, "'"+f.Value+"'") || strings.Contains(m.Cause, "field '"+f.Name+"'")) && f.Wrong == "" {
-				f.Wrong = strings.TrimSpace(m.Message + " " + m.Correction)
+		for _, m := range errs {
+			if (strings.Contains(m.Message+m.Cause, "'"+f.Value+"'") || strings.Contains(m.Cause, "field '"+f.Name+"'")) && f.Error == "" {
+				f.Error = strings.TrimSpace(m.Message + " " + m.Correction)
 			}
 		}
 	}
 }
 
-// Asks tells whether there is anything to fill in.
-func (d Do) Asks() bool {
-	return slices.ContainsFunc(d.Fields, func(f Field) bool { return f.Kind != "hidden" })
+// HasInputs reports whether the form has any visible fields.
+func (p ActionPage) HasInputs() bool {
+	return slices.ContainsFunc(p.Fields, func(f Field) bool { return f.Kind != "hidden" })
 }
 
 func hidden(name string) Field { return Field{Name: name, Kind: "hidden"} }
 
-// at makes a path of the API.
-func at(parts ...string) string {
+// apiPath builds an API path from unescaped segments.
+func apiPath(parts ...string) string {
 	out := "/v1"
 	for _, p := range parts {
 		out += "/" + url.PathEscape(p)
@@ -217,21 +219,21 @@ func at(parts ...string) string {
 	return out
 }
 
-func needed(v url.Values, fields ...string) []Wrong {
-	var out []Wrong
+func required(v url.Values, fields ...string) []FieldError {
+	var out []FieldError
 	for _, f := range fields {
 		if strings.TrimSpace(v.Get(f)) == "" {
-			out = append(out, Wrong{f, "Please fill this in."})
+			out = append(out, FieldError{f, "This field is required."})
 		}
 	}
 	return out
 }
 
-// nodeOptions are the nodes that pass.
-func nodeOptions(w *model.World, pass func(*model.Node) bool) []Option {
+// nodeOptions returns an option for each satellite node that matches.
+func nodeOptions(w *model.World, match func(*model.Node) bool) []Option {
 	var out []Option
 	for n := range w.Nodes.All {
-		if n.Type.HasSatellite() && pass(n) {
+		if n.Type.HasSatellite() && match(n) {
 			out = append(out, Option{n.Name, n.Name})
 		}
 	}

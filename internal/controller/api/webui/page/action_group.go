@@ -13,64 +13,64 @@ import (
 )
 
 func groupActions() []Action {
-	return []Action{addGroup(), changeGroup(), deleteGroup(), joinGroup(), adjust()}
+	return []Action{addGroup(), changeGroup(), deleteGroup(), moveToGroup(), adjust()}
 }
 
 func toGroups(url.Values) Link { return Link{"Groups", "/groups"} }
 
-// groupField lets a form choose a resource group.
+// groupField returns a field for selecting a resource group.
 func groupField(f Facts) Field {
 	out := Field{Name: "group", Label: "Resource group", Kind: "select"}
 	for g := range f.World.Groups.All {
 		text := g.Name
 		if k := g.PlaceCount(); k > 0 {
-			text += " (" + Copies(k) + ")"
+			text += " (" + formatReplicas(k) + ")"
 		}
 		out.Options = append(out.Options, Option{g.Name, text})
 	}
 	return out
 }
 
-// policyFields say what the volumes of a group get; g is nil for a new group.
+// policyFields returns the fields for the placement policy of a group. g is nil for a new group.
 func policyFields(f Facts, g *model.Group) []Field {
-	copies := Field{Name: "copies", Label: "Copies", Kind: "select", Value: "3", Options: []Option{{"1", "1: the loss of a disk loses the data"}, {"2", "2: one may fail"}, {"3", "3: two may fail"}}}
+	replicas := Field{Name: "replicas", Label: "Replicas", Kind: "select", Value: "3", Options: []Option{{"1", "1 (no redundancy)"}, {"2", "2 (tolerates one failure)"}, {"3", "3 (tolerates two failures)"}}}
 	pool := Field{Name: "pool", Label: "Storage pool", Kind: "select", Options: []Option{{"", "any"}}}
 	for p := range f.World.PoolDefinitions.All {
 		if !strings.HasPrefix(p.Name, "Dflt") {
 			pool.Options = append(pool.Options, Option{p.Name, p.Name})
 		}
 	}
-	apart := Field{Name: "apart", Label: "Copies apart by", Kind: "select", Options: []Option{{"", "node"}}, Help: "Give nodes a setting of your own, such as Aux/rack, and it is offered here."}
-	for _, key := range places(f.World) {
-		apart.Options = append(apart.Options, Option{key, strings.TrimPrefix(key, "Aux/")})
+	spread := Field{Name: "spread", Label: "Spread replicas by", Kind: "select", Options: []Option{{"", "node"}}, Help: "Set a custom node property, such as Aux/rack, to select it here."}
+	for _, key := range auxNodeKeys(f.World) {
+		spread.Options = append(spread.Options, Option{key, strings.TrimPrefix(key, "Aux/")})
 	}
 	if g == nil {
-		return []Field{copies, pool, apart}
+		return []Field{replicas, pool, spread}
 	}
 	if n := strconv.Itoa(g.PlaceCount()); n != "0" {
-		copies.Value = n
-		keep(&copies, n, n)
+		replicas.Value = n
+		ensureOption(&replicas, n, n)
 	}
-	if pools := poolsAsked(g); len(pools) > 0 {
+	if pools := requiredPools(g); len(pools) > 0 {
 		pool.Value = strings.Join(pools, ",")
-		keep(&pool, pool.Value, And(pools))
+		ensureOption(&pool, pool.Value, And(pools))
 	}
 	if keys := g.Filter.ReplicasOnDifferent; len(keys) > 0 {
-		apart.Value = strings.Join(keys, ",")
-		keep(&apart, apart.Value, And(bare(keys)))
+		spread.Value = strings.Join(keys, ",")
+		ensureOption(&spread, spread.Value, And(trimAux(keys)))
 	}
-	return []Field{copies, pool, apart}
+	return []Field{replicas, pool, spread}
 }
 
-// keep adds what holds now to the values to choose from.
-func keep(f *Field, value, text string) {
+// ensureOption adds the current value to the options of a field if it is missing.
+func ensureOption(f *Field, value, text string) {
 	if !slices.ContainsFunc(f.Options, func(o Option) bool { return o.Value == value }) {
 		f.Options = append(f.Options, Option{value, text})
 	}
 }
 
-// places are users' own properties of nodes, by which copies can be kept apart.
-func places(w *model.World) []string {
+// auxNodeKeys returns the keys of the custom node properties, by which replicas can be spread.
+func auxNodeKeys(w *model.World) []string {
 	var out []string
 	for n := range w.Nodes.All {
 		for k := range n.Props {
@@ -83,10 +83,10 @@ func places(w *model.World) []string {
 	return out
 }
 
-// filterOf reads the policy of a form, and writes it for the command line as well.
-// What is left free is only written where it changes something.
-func filterOf(v url.Values, changes bool) (*v1.AutoSelectFilter, []string) {
-	n, _ := strconv.Atoi(v.Get("copies"))
+// parsePolicy returns the placement policy in a form and the equivalent command-line arguments. Empty
+// settings appear in the arguments only if modify is set, because they then clear the previous value.
+func parsePolicy(v url.Values, modify bool) (*v1.AutoSelectFilter, []string) {
+	n, _ := strconv.Atoi(v.Get("replicas"))
 	count := v1.FlexInt(n)
 	list := func(field string) []string {
 		if v.Get(field) == "" {
@@ -94,105 +94,105 @@ func filterOf(v url.Values, changes bool) (*v1.AutoSelectFilter, []string) {
 		}
 		return strings.Split(v.Get(field), ",")
 	}
-	f := &v1.AutoSelectFilter{PlaceCount: &count, StoragePoolList: list("pool"), ReplicasOnDifferent: list("apart")}
-	words := []string{"--place-count", strconv.Itoa(n)}
-	if changes || len(f.StoragePoolList) > 0 {
-		words = append(append(words, "--storage-pool"), f.StoragePoolList...)
+	f := &v1.AutoSelectFilter{PlaceCount: &count, StoragePoolList: list("pool"), ReplicasOnDifferent: list("spread")}
+	args := []string{"--place-count", strconv.Itoa(n)}
+	if modify || len(f.StoragePoolList) > 0 {
+		args = append(append(args, "--storage-pool"), f.StoragePoolList...)
 	}
-	if changes || len(f.ReplicasOnDifferent) > 0 {
-		words = append(append(words, "--replicas-on-different"), bare(f.ReplicasOnDifferent)...)
+	if modify || len(f.ReplicasOnDifferent) > 0 {
+		args = append(append(args, "--replicas-on-different"), trimAux(f.ReplicasOnDifferent)...)
 	}
-	return f, words
+	return f, args
 }
 
 func addGroup() Action {
-	return Action{Name: "add-group", Verb: "Make the group", Back: toGroups, Title: func(url.Values) string { return "New resource group" },
-		Text: "Volumes are made from a group and follow it.",
+	return Action{Name: "add-group", Button: "Create group", Back: toGroups, Title: func(url.Values) string { return "New resource group" },
+		Text: "Volumes are created from a resource group and follow its policy.",
 		Fields: func(f Facts, _ url.Values) []Field {
 			return append([]Field{{Name: "name", Label: "Name", Kind: "text"}}, policyFields(f, nil)...)
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
-			filter, words := filterOf(v, false)
+		Call: func(v url.Values) (Call, []FieldError) {
+			filter, args := parsePolicy(v, false)
 			n := strings.TrimSpace(v.Get("name"))
 			return Call{Method: "POST", Path: "/v1/resource-groups", Body: v1.ResourceGroup{Name: n, SelectFilter: filter},
-				Command: command(append([]string{"linstor", "resource-group", "create", n}, words...)...)}, needed(v, "name")
+				Command: command(append([]string{"linstor", "resource-group", "create", n}, args...)...)}, required(v, "name")
 		}}
 }
 
 func changeGroup() Action {
-	return Action{Name: "change-group", Verb: "Change the group", Back: toGroups, Title: func(v url.Values) string { return "Change group " + v.Get("group") },
-		Text: "Volumes with too few copies get more at once. Copies that are there stay where they are.", Foresee: foreseeGroup,
+	return Action{Name: "change-group", Button: "Save group", Back: toGroups, Title: func(v url.Values) string { return "Edit group " + v.Get("group") },
+		Text: "Volumes with too few replicas get additional replicas immediately. Existing replicas are not moved.", Warn: misplacedWarning,
 		Fields: func(f Facts, v url.Values) []Field {
 			g, _ := f.World.Groups.Get(v.Get("group"))
 			return append([]Field{hidden("group")}, policyFields(f, g)...)
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
-			filter, words := filterOf(v, true)
-			return Call{Method: "PUT", Path: at("resource-groups", v.Get("group")), Body: v1.ResourceGroupModify{SelectFilter: filter},
-				Command: command(append([]string{"linstor", "resource-group", "modify", v.Get("group")}, words...)...)}, nil
+		Call: func(v url.Values) (Call, []FieldError) {
+			filter, args := parsePolicy(v, true)
+			return Call{Method: "PUT", Path: apiPath("resource-groups", v.Get("group")), Body: v1.ResourceGroupModify{SelectFilter: filter},
+				Command: command(append([]string{"linstor", "resource-group", "modify", v.Get("group")}, args...)...)}, nil
 		}}
 }
 
-// foreseeGroup names the volumes with copies that a changed group would have elsewhere.
-func foreseeGroup(f Facts, v url.Values) string {
+// misplacedWarning names the volumes whose replicas would violate the new policy of a group.
+func misplacedWarning(f Facts, v url.Values) string {
 	g, ok := f.World.Groups.Get(v.Get("group"))
 	if !ok {
 		return ""
 	}
-	filter, _ := filterOf(v, true)
+	filter, _ := parsePolicy(v, true)
 	next := *g
 	var err error
 	if next.Filter, err = placement.Overlay(g.Filter, filter); err != nil {
 		return ""
 	}
-	astray := placement.ViolationChecker(f.World, &next)
+	violations := placement.ViolationChecker(f.World, &next)
 	var names []string
 	for d := range f.World.DefinitionsOf(g.Name) {
-		if len(astray(d)) > 0 {
+		if len(violations(d)) > 0 {
 			names = append(names, d.Name)
 		}
 	}
 	switch n := len(names); {
 	case n == 0:
 		return ""
-	case n > foreseen:
-		return fmt.Sprintf("%s have copies that the group would then place elsewhere. Nothing moves them by itself.", Count(n, "volume"))
+	case n > maxNamedVolumes:
+		return fmt.Sprintf("%s have replicas that would violate the new policy. They are not moved automatically.", Count(n, "volume"))
 	case n == 1:
-		return names[0] + " has a copy that the group would then place elsewhere. Nothing moves it by itself."
+		return names[0] + " has a replica that would violate the new policy. It is not moved automatically."
 	}
-	return And(names) + " have copies that the group would then place elsewhere. Nothing moves them by itself."
+	return And(names) + " have replicas that would violate the new policy. They are not moved automatically."
 }
 
-// foreseen is how many volumes a plan names.
-const foreseen = 8
+// maxNamedVolumes is the number of volumes that a warning lists by name.
+const maxNamedVolumes = 8
 
 func deleteGroup() Action {
-	return Action{Name: "delete-group", Verb: "Delete the group", Back: toGroups, Title: func(v url.Values) string { return "Delete group " + v.Get("group") },
-		Text:   "No volume may belong to it any more.",
+	return Action{Name: "delete-group", Button: "Delete group", Back: toGroups, Title: func(v url.Values) string { return "Delete group " + v.Get("group") },
+		Text:   "The group must not contain any volumes.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("group")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "DELETE", Path: at("resource-groups", v.Get("group")), Command: command("linstor", "resource-group", "delete", v.Get("group"))}, nil
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "DELETE", Path: apiPath("resource-groups", v.Get("group")), Command: command("linstor", "resource-group", "delete", v.Get("group"))}, nil
 		}}
 }
 
-// joinGroup has volumes follow another group.
-func joinGroup() Action {
-	return Action{Name: "join-group", Verb: "Move to the group", Back: toVolume, Each: eachOf("volume"), Title: func(v url.Values) string { return "Move " + volumes(v) + " to another group" },
-		Text:   "The settings of that group hold from then on. Copies that are there stay where they are.",
+// moveToGroup moves volumes to another resource group.
+func moveToGroup() Action {
+	return Action{Name: "join-group", Button: "Move to group", Back: toVolume, Split: splitBy("volume"), Title: func(v url.Values) string { return "Move " + volumeSubject(v) + " to another group" },
+		Text:   "The settings of the new group apply from then on. Existing replicas are not moved.",
 		Fields: func(f Facts, _ url.Values) []Field { return []Field{hidden("volume"), groupField(f)} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "PUT", Path: at("resource-definitions", v.Get("volume")), Body: v1.ResourceDefinitionModify{ResourceGroup: v.Get("group")},
-				Command: command("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group", v.Get("group"))}, needed(v, "group")
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume")), Body: v1.ResourceDefinitionModify{ResourceGroup: v.Get("group")},
+				Command: command("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group", v.Get("group"))}, required(v, "group")
 		}}
 }
 
 func adjust() Action {
-	return Action{Name: "adjust", Verb: "Place them", Title: func(v url.Values) string { return "Place the missing copies of group " + v.Get("group") },
-		Text:   "Volumes that have fewer copies than their group asks for get the missing ones.",
+	return Action{Name: "adjust", Button: "Place replicas", Title: func(v url.Values) string { return "Place the missing replicas of group " + v.Get("group") },
+		Text:   "Volumes that have fewer replicas than their group requires get the missing replicas.",
 		Back:   toGroups,
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("group")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "POST", Path: at("resource-groups", v.Get("group"), "adjust"), Body: v1.ResourceGroupAdjust{},
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "POST", Path: apiPath("resource-groups", v.Get("group"), "adjust"), Body: v1.ResourceGroupAdjust{},
 				Command: command("linstor", "resource-group", "adjust", v.Get("group"))}, nil
 		}}
 }

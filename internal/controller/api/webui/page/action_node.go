@@ -8,66 +8,66 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// satellitePort is where satellites listen unless they are told otherwise.
+// satellitePort is the default port of a satellite.
 const satellitePort = 3366
 
 func nodeActions() []Action {
 	return []Action{addNode(),
 		evacuate(),
-		onNode("restore", "Restore the node", "Restore ", "The node takes new replicas again.", "PUT", "restore", "restore"),
-		onNode("reconnect", "Connect again", "Connect again with ", "The controller ends its connection to the satellite and makes a new one. No volume is touched.", "PUT", "reconnect", "reconnect"),
-		deleteNode(), maintain(false), maintain(true), lost()}
+		nodeAction("restore", "Restore node", "Restore ", "The node accepts new replicas again.", "PUT", "restore", "restore"),
+		nodeAction("reconnect", "Reconnect", "Reconnect to ", "The controller closes its connection to the satellite and connects again. Volumes are not affected.", "PUT", "reconnect", "reconnect"),
+		deleteNode(), maintenanceAction(false), maintenanceAction(true), declareLost()}
 }
 
 func evacuate() Action {
-	return onNode("evacuate", "Evacuate the node", "Evacuate ", "Its copies are made on other nodes and removed here once those are good. Volumes stay in use.", "PUT", "evacuate", "evacuate")
+	return nodeAction("evacuate", "Evacuate node", "Evacuate ", "Its replicas are recreated on other nodes and removed from this node once the new replicas are up to date. Volumes remain available.", "PUT", "evacuate", "evacuate")
 }
 
-// Properties that keep a node out of what the controller does by itself.
+// Properties that exclude a node from automatic placement and eviction.
 const (
 	keyTarget = "AutoplaceTarget"
 	keyEvict  = "DrbdOptions/AutoEvictAllowEviction"
 )
 
-func maintained(n *model.Node) bool {
+func isInMaintenance(n *model.Node) bool {
 	return strings.EqualFold(n.Props[keyTarget], "false") && strings.EqualFold(n.Props[keyEvict], "false")
 }
 
-// maintain begins or ends the maintenance of a node.
-func maintain(over bool) Action {
-	a := onNode("maintain", "Begin", "Maintenance of ", "Volumes stay as they are. No new replica is placed on the node, and its copies are not made anew elsewhere while it is away.", "PUT", "", "")
-	if over {
-		a = onNode("end-maintenance", "End it", "End the maintenance of ", "The node takes new replicas again, and is replaced when it stays away.", "PUT", "", "")
+// maintenanceAction returns the action that starts or ends the maintenance of a node.
+func maintenanceAction(end bool) Action {
+	a := nodeAction("maintain", "Start maintenance", "Start maintenance of ", "Volumes are not changed. No new replicas are placed on the node, and its replicas are not replaced while it is offline.", "PUT", "", "")
+	if end {
+		a = nodeAction("end-maintenance", "End maintenance", "End maintenance of ", "The node accepts new replicas again, and is evicted if it remains offline.", "PUT", "", "")
 	}
-	a.Call = func(v url.Values) (Call, []Wrong) {
+	a.Call = func(v url.Values) (Call, []FieldError) {
 		body, value := v1.NodeModify{OverrideProps: map[string]string{keyTarget: "false", keyEvict: "false"}}, []string{"false"}
-		if over {
+		if end {
 			body, value = v1.NodeModify{DeleteProps: []string{keyTarget, keyEvict}}, nil
 		}
 		set := func(key string) string {
 			return command(append([]string{"linstor", "node", "set-property", v.Get("node"), key}, value...)...)
 		}
-		return Call{Method: "PUT", Path: at("nodes", v.Get("node")), Body: body, Command: set(keyTarget) + "\n" + set(keyEvict)}, nil
+		return Call{Method: "PUT", Path: apiPath("nodes", v.Get("node")), Body: body, Command: set(keyTarget) + "\n" + set(keyEvict)}, nil
 	}
 	return a
 }
 
-// onNode is an action that needs nothing but the node.
-func onNode(name, verb, title, text, method, path, cli string) Action {
-	return Action{Name: name, Verb: verb, Text: text, Back: toNode,
+// nodeAction returns an action whose only parameter is the node.
+func nodeAction(name, button, title, text, method, path, subcommand string) Action {
+	return Action{Name: name, Button: button, Text: text, Back: toNode,
 		Title:  func(v url.Values) string { return title + v.Get("node") },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("node")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			p := at("nodes", v.Get("node"))
+		Call: func(v url.Values) (Call, []FieldError) {
+			p := apiPath("nodes", v.Get("node"))
 			if path != "" {
 				p += "/" + path
 			}
-			return Call{Method: method, Path: p, Command: command("linstor", "node", cli, v.Get("node"))}, nil
+			return Call{Method: method, Path: p, Command: command("linstor", "node", subcommand, v.Get("node"))}, nil
 		}}
 }
 
-func lost() Action {
-	a := onNode("lost", "Declare it lost", "", "For a host that will never come back. The copies on it are forgotten; what only it had is lost.", "DELETE", "lost", "lost")
+func declareLost() Action {
+	a := nodeAction("lost", "Declare lost", "", "Use this for a host that will never return. Its replicas are removed from the database, and data that exists only on this host is lost.", "DELETE", "lost", "lost")
 	a.Title = func(v url.Values) string { return "Declare " + v.Get("node") + " lost" }
 	a.Confirm = func(_ Facts, v url.Values) string { return v.Get("node") }
 	a.Back = toNodes
@@ -75,7 +75,7 @@ func lost() Action {
 }
 
 func deleteNode() Action {
-	a := onNode("delete-node", "Delete the node", "Delete ", "It must have no replicas any more.", "DELETE", "", "delete")
+	a := nodeAction("delete-node", "Delete node", "Delete ", "The node must not have any replicas.", "DELETE", "", "delete")
 	a.Back = toNodes
 	return a
 }
@@ -83,8 +83,8 @@ func deleteNode() Action {
 func toNodes(url.Values) Link { return Link{"Nodes", "/nodes"} }
 
 func addNode() Action {
-	return Action{Name: "add-node", Verb: "Add the node", Title: func(url.Values) string { return "Add a node" },
-		Text: "A node is a host on which the satellite runs.",
+	return Action{Name: "add-node", Button: "Add node", Title: func(url.Values) string { return "Add node" },
+		Text: "A node is a host that runs the satellite.",
 		Back: func(v url.Values) Link {
 			if v.Get("name") == "" {
 				return Link{"Nodes", "/nodes"}
@@ -92,13 +92,13 @@ func addNode() Action {
 			return Link{v.Get("name"), "/nodes/" + url.PathEscape(v.Get("name"))}
 		},
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{{Name: "name", Label: "Name", Kind: "text", Help: "the host's own name"}, {Name: "address", Label: "Address", Kind: "text", Help: "such as 10.0.0.1"}}
+			return []Field{{Name: "name", Label: "Name", Kind: "text", Help: "The host name"}, {Name: "address", Label: "Address", Kind: "text", Help: "For example, 10.0.0.1"}}
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
+		Call: func(v url.Values) (Call, []FieldError) {
 			n, addr := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("address"))
 			port := v1.FlexInt(satellitePort)
 			return Call{Method: "POST", Path: "/v1/nodes",
 				Body:    v1.Node{Name: n, Type: "SATELLITE", NetInterfaces: []v1.NetInterface{{Name: "default", Address: addr, SatellitePort: &port, SatelliteEncryptionType: "PLAIN"}}},
-				Command: command("linstor", "node", "create", n, addr)}, needed(v, "name", "address")
+				Command: command("linstor", "node", "create", n, addr)}, required(v, "name", "address")
 		}}
 }

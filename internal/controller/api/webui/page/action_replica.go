@@ -10,11 +10,11 @@ import (
 )
 
 func replicaActions() []Action {
-	return []Action{addReplica(), giveUpDisk(), removeReplica(), moveReplica(), heal()}
+	return []Action{addReplica(), makeDiskless(), removeReplica(), moveReplica(), heal()}
 }
 
-// without are the nodes that have no copy of a volume, and may get one.
-func without(f Facts, volume string) []Option {
+// candidateNodes returns the nodes that have no diskful replica of a volume and may get one.
+func candidateNodes(f Facts, volume string) []Option {
 	return nodeOptions(f.World, func(n *model.Node) bool {
 		r, has := f.World.Resources.Get(volume, n.Name)
 		return !replica.IsNodeVacating(f.World, n.Name) && (!has || r.Diskless != model.Diskful)
@@ -22,55 +22,56 @@ func without(f Facts, volume string) []Option {
 }
 
 func addReplica() Action {
-	return Action{Name: "add-replica", Verb: "Add the copy", Title: func(v url.Values) string { return "Add a copy of " + volumes(v) }, Back: toVolume, Each: eachOf("volume"),
-		Text: "The data is copied while the volume stays in use.",
+	return Action{Name: "add-replica", Button: "Add replica", Title: func(v url.Values) string { return "Add a replica of " + volumeSubject(v) }, Back: toVolume, Split: splitBy("volume"),
+		Text: "The data is synchronized while the volume remains available.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return []Field{hidden("volume"), {Name: "node", Label: "On node", Kind: "select",
-				Options: append([]Option{{"", "the best one"}}, without(f, v.Get("volume"))...), Help: "The plan says why a node was chosen or left out."}}
+			return []Field{hidden("volume"), {Name: "node", Label: "Node", Kind: "select",
+				Options: append([]Option{{"", "select automatically"}}, candidateNodes(f, v.Get("volume"))...), Help: "The plan shows why each node was selected or rejected."}}
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
+		Call: func(v url.Values) (Call, []FieldError) {
 			volume, node := v.Get("volume"), v.Get("node")
 			if node == "" {
-				one := v1.FlexInt(1)
-				return Call{Method: "POST", Path: at("resource-definitions", volume, "autoplace"),
-					Body:    v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: &one}},
+				additional := v1.FlexInt(1)
+				return Call{Method: "POST", Path: apiPath("resource-definitions", volume, "autoplace"),
+					Body:    v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: &additional}},
 					Command: command("linstor", "resource", "create", volume, "--auto-place", "+1")}, nil
 			}
-			return Call{Method: "POST", Path: at("resource-definitions", volume, "resources", node, "make-available"), Body: v1.ResourceMakeAvailable{Diskful: true},
+			return Call{Method: "POST", Path: apiPath("resource-definitions", volume, "resources", node, "make-available"), Body: v1.ResourceMakeAvailable{Diskful: true},
 				Command: command("linstor", "resource", "make-available", node, volume, "--diskful")}, nil
 		}}
 }
 
-// giveUpDisk leaves a node the use of a volume without a copy of its own.
-func giveUpDisk() Action {
-	return Action{Name: "give-up-disk", Verb: "Remove the copy", Back: toVolume,
+// makeDiskless removes the disk of a replica. The node can still use the volume over the network.
+func makeDiskless() Action {
+	return Action{Name: "make-diskless", Button: "Make diskless", Back: toVolume,
 		Title: func(v url.Values) string {
-			return "Use " + v.Get("volume") + " on " + v.Get("node") + " without a copy there"
+			return "Make " + v.Get("volume") + " diskless on " + v.Get("node")
 		},
-		Text: "The node reads and writes over the network. Its copy is destroyed once others are known to be good.", Confirm: onlyCopy,
+		Text: "The node then reads and writes over the network. Its local data is destroyed once other replicas are known to be up to date.", Confirm: confirmLastReplica,
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "PUT", Path: at("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk", "diskless"),
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk", "diskless"),
 				Command: command("linstor", "resource", "toggle-disk", v.Get("node"), v.Get("volume"), "--diskless")}, nil
 		}}
 }
 
 func removeReplica() Action {
-	return Action{Name: "remove-replica", Verb: "Remove the replica", Back: toVolume,
+	return Action{Name: "remove-replica", Button: "Remove replica", Back: toVolume,
 		Title: func(v url.Values) string { return "Remove " + v.Get("volume") + " from " + v.Get("node") },
-		Text:  "The replica's storage is destroyed, and with it all data that no other copy has.", Confirm: onlyCopy,
+		Text:  "The storage of the replica is destroyed, including any data that no other replica has.", Confirm: confirmLastReplica,
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "DELETE", Path: at("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
 				Command: command("linstor", "resource", "delete", v.Get("node"), v.Get("volume"))}, nil
 		}}
 }
 
-// onlyCopy asks for the name of a volume unless another good copy has the data of the replica.
-func onlyCopy(f Facts, v url.Values) string {
+// confirmLastReplica requires the volume name as confirmation unless another usable replica has the same
+// data.
+func confirmLastReplica(f Facts, v url.Values) string {
 	d, ok := f.World.Definitions.Get(v.Get("volume"))
-	r, there := f.World.Resources.Get(v.Get("volume"), v.Get("node"))
-	if !ok || !there || r.Diskless != model.Diskful {
+	r, exists := f.World.Resources.Get(v.Get("volume"), v.Get("node"))
+	if !ok || !exists || r.Diskless != model.Diskful {
 		return ""
 	}
 	h := f.health(d)
@@ -85,37 +86,37 @@ func onlyCopy(f Facts, v url.Values) string {
 }
 
 func moveReplica() Action {
-	return Action{Name: "move-replica", Verb: "Move the copy", Back: toVolume,
+	return Action{Name: "move-replica", Button: "Move replica", Back: toVolume,
 		Title: func(v url.Values) string {
-			return "Move the copy of " + v.Get("volume") + " away from " + v.Get("node")
+			return "Move the replica of " + v.Get("volume") + " from " + v.Get("node")
 		},
-		Text: "The copy stays until the new one is up to date.",
+		Text: "The replica is kept until the new replica is up to date.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return []Field{hidden("volume"), hidden("node"), {Name: "to", Label: "To node", Kind: "select", Options: without(f, v.Get("volume"))}}
+			return []Field{hidden("volume"), hidden("node"), {Name: "to", Label: "Target node", Kind: "select", Options: candidateNodes(f, v.Get("volume"))}}
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "PUT", Path: at("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk", v.Get("node")),
-				Command: command("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"), "--migrate-from", v.Get("node"))}, needed(v, "to")
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk", v.Get("node")),
+				Command: command("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"), "--migrate-from", v.Get("node"))}, required(v, "to")
 		}}
 }
 
-// heal joins nodes that have fallen out with each other, as the doctor proposes.
+// heal reconnects diverged replicas as the doctor proposes.
 func heal() Action {
-	return Action{Name: "heal", Verb: "Join the nodes", Back: toVolume,
+	return Action{Name: "heal", Button: "Reconnect replicas", Back: toVolume,
 		Title: func(v url.Values) string {
 			if v.Get("survivor") == "" {
-				return "Join the nodes of " + v.Get("volume") + " again"
+				return "Reconnect the replicas of " + v.Get("volume")
 			}
 			return "Keep the data of " + v.Get("volume") + " on " + v.Get("survivor")
 		},
-		Text: "Nodes that have diverged take over the data of the one that is kept.",
+		Text: "Replicas that have diverged are overwritten with the data of the surviving replica.",
 		Fields: func(_ Facts, v url.Values) []Field {
 			out := []Field{hidden("volume"), hidden("survivor")}
 			if v.Get("survivor") == "" {
 				return out
 			}
-			return append(out, Field{Name: "keep", Label: "What is given up", Kind: "select",
-				Options: []Option{{"", "is kept in a snapshot first"}, {"no", "is lost for good"}}})
+			return append(out, Field{Name: "keep", Label: "Discarded data", Kind: "select",
+				Options: []Option{{"", "save it in a snapshot first"}, {"no", "delete it permanently"}}})
 		},
 		Confirm: func(_ Facts, v url.Values) string {
 			if v.Get("keep") != "no" {
@@ -123,16 +124,16 @@ func heal() Action {
 			}
 			return v.Get("volume")
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
+		Call: func(v url.Values) (Call, []FieldError) {
 			volume, survivor := v.Get("volume"), v.Get("survivor")
-			order, cmd := v1.DoctorRequest{Reconnect: true}, command("holdfast", "doctor", volume, "--reconnect")
+			req, cmd := v1.DoctorRequest{Reconnect: true}, command("holdfast", "doctor", volume, "--reconnect")
 			if survivor != "" {
-				order, cmd = v1.DoctorRequest{Survivor: survivor}, command("holdfast", "doctor", volume, "--survivor", survivor)
+				req, cmd = v1.DoctorRequest{Survivor: survivor}, command("holdfast", "doctor", volume, "--survivor", survivor)
 				if v.Get("keep") == "no" {
-					order.WithoutSnapshot = true
+					req.WithoutSnapshot = true
 					cmd += " --without-snapshot"
 				}
 			}
-			return Call{Method: "PUT", Path: at("resource-definitions", volume, "doctor"), Body: order, Command: cmd}, nil
+			return Call{Method: "PUT", Path: apiPath("resource-definitions", volume, "doctor"), Body: req, Command: cmd}, nil
 		}}
 }

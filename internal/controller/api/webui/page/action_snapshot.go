@@ -14,23 +14,23 @@ func snapshotActions() []Action {
 }
 
 func takeSnapshot() Action {
-	return Action{Name: "take-snapshot", Verb: "Take the snapshot", Title: func(v url.Values) string { return "Take a snapshot of " + volumes(v) }, Back: toVolume,
-		Text: "It keeps the data as it is now, on the same nodes. Writes stand still for a moment.",
+	return Action{Name: "take-snapshot", Button: "Take snapshot", Title: func(v url.Values) string { return "Take a snapshot of " + volumeSubject(v) }, Back: toVolume,
+		Text: "A snapshot preserves the current data on the same nodes. Writes are suspended briefly.",
 		Fields: func(Facts, url.Values) []Field {
 			return []Field{hidden("volume"), {Name: "name", Label: "Name", Kind: "text"}}
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
+		Call: func(v url.Values) (Call, []FieldError) {
 			n := strings.TrimSpace(v.Get("name"))
 			if all := v["volume"]; len(all) > 1 {
-				return snapshotOfAll(n, all), needed(v, "name")
+				return multiSnapshotCall(n, all), required(v, "name")
 			}
-			return Call{Method: "POST", Path: at("resource-definitions", v.Get("volume"), "snapshots"), Body: v1.Snapshot{Name: n},
-				Command: command("linstor", "snapshot", "create", v.Get("volume"), n)}, needed(v, "name")
+			return Call{Method: "POST", Path: apiPath("resource-definitions", v.Get("volume"), "snapshots"), Body: v1.Snapshot{Name: n},
+				Command: command("linstor", "snapshot", "create", v.Get("volume"), n)}, required(v, "name")
 		}}
 }
 
-// snapshotOfAll takes snapshots of several volumes at the same moment.
-func snapshotOfAll(name string, volumes []string) Call {
+// multiSnapshotCall returns the call that snapshots several volumes at the same point in time.
+func multiSnapshotCall(name string, volumes []string) Call {
 	var body v1.CreateMultiSnapshotRequest
 	for _, volume := range volumes {
 		body.Snapshots = append(body.Snapshots, v1.Snapshot{Name: name, ResourceName: volume})
@@ -40,27 +40,27 @@ func snapshotOfAll(name string, volumes []string) Call {
 }
 
 func deleteSnapshot() Action {
-	return Action{Name: "delete-snapshot", Verb: "Delete the snapshot", Title: func(v url.Values) string { return "Delete snapshot " + v.Get("snapshot") + " of " + v.Get("volume") }, Back: toVolume,
-		Text: "The volume stays as it is. What only the snapshot has is lost.", Confirm: func(_ Facts, v url.Values) string { return v.Get("snapshot") },
+	return Action{Name: "delete-snapshot", Button: "Delete snapshot", Title: func(v url.Values) string { return "Delete snapshot " + v.Get("snapshot") + " of " + v.Get("volume") }, Back: toVolume,
+		Text: "The volume is not changed. Data that exists only in the snapshot is lost.", Confirm: func(_ Facts, v url.Values) string { return v.Get("snapshot") },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "DELETE", Path: at("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
 				Command: command("linstor", "snapshot", "delete", v.Get("volume"), v.Get("snapshot"))}, nil
 		}}
 }
 
 func rollBack() Action {
-	return Action{Name: "roll-back", Verb: "Roll the volume back", Title: func(v url.Values) string { return "Roll " + v.Get("volume") + " back to " + v.Get("snapshot") }, Back: toVolume,
-		Text: "What was written since is lost. Nobody may use the volume meanwhile.", Confirm: func(_ Facts, v url.Values) string { return v.Get("volume") },
+	return Action{Name: "roll-back", Button: "Roll back volume", Title: func(v url.Values) string { return "Roll " + v.Get("volume") + " back to " + v.Get("snapshot") }, Back: toVolume,
+		Text: "All data written since the snapshot is lost. The volume must not be in use during the rollback.", Confirm: func(_ Facts, v url.Values) string { return v.Get("volume") },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "POST", Path: at("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")), Body: v1.SnapshotRollback{},
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "POST", Path: apiPath("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")), Body: v1.SnapshotRollback{},
 				Command: command("linstor", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot"))}, nil
 		}}
 }
 
-// toNew leads to the volume that a form makes of another one.
-func toNew(v url.Values) Link {
+// toNewVolume returns the link to the volume that a form creates from another volume.
+func toNewVolume(v url.Values) Link {
 	if n := strings.TrimSpace(v.Get("name")); n != "" {
 		return Link{n, "/volumes/" + url.PathEscape(n)}
 	}
@@ -68,37 +68,37 @@ func toNew(v url.Values) Link {
 }
 
 func clone() Action {
-	return Action{Name: "clone", Verb: "Clone it", Title: func(v url.Values) string { return "Clone " + v.Get("volume") },
-		Text: "A new volume with the same data. This one stays in use.",
-		Back: toNew,
+	return Action{Name: "clone", Button: "Clone volume", Title: func(v url.Values) string { return "Clone " + v.Get("volume") },
+		Text: "A clone is a new volume with the same data. The source volume remains available.",
+		Back: toNewVolume,
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hidden("volume"),
 				Field{Name: "name", Label: "Name of the new volume", Kind: "text"})
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
+		Call: func(v url.Values) (Call, []FieldError) {
 			n := strings.TrimSpace(v.Get("name"))
-			return Call{Method: "POST", Path: at("resource-definitions", v.Get("volume"), "clone"),
+			return Call{Method: "POST", Path: apiPath("resource-definitions", v.Get("volume"), "clone"),
 					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
 					Command: command("linstor", "resource-definition", "clone", v.Get("volume"), n) + nodeOption(v)},
-				needed(v, "name")
+				required(v, "name")
 		}}
 }
 
 func backUp() Action {
-	return Action{Name: "back-up", Verb: "Back it up", Title: func(v url.Values) string { return "Back up " + volumes(v) }, Back: toProtection, Each: eachOf("volume"),
-		Text: "A snapshot is taken, and sent. Only what has changed since the last backup goes over the network.",
+	return Action{Name: "back-up", Button: "Start backup", Title: func(v url.Values) string { return "Back up " + volumeSubject(v) }, Back: toProtection, Split: splitBy("volume"),
+		Text: "A snapshot is taken and uploaded. Only the changes since the last backup are transferred.",
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hidden("volume"), remoteField(f))
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "POST", Path: at("remotes", v.Get("remote"), "backups"),
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "POST", Path: apiPath("remotes", v.Get("remote"), "backups"),
 					Body:    v1.BackupCreate{RscName: v.Get("volume"), NodeName: v.Get("node")},
 					Command: command("linstor", "backup", "create", v.Get("remote"), v.Get("volume")) + nodeOption(v)},
-				needed(v, "remote")
+				required(v, "remote")
 		}}
 }
 
-// remoteField lets a form choose a bucket.
+// remoteField returns a field for selecting an S3 remote.
 func remoteField(f Facts) Field {
 	out := Field{Name: "remote", Label: "Remote", Kind: "select"}
 	for r := range f.World.Remotes.All {
@@ -109,7 +109,7 @@ func remoteField(f Facts) Field {
 	return out
 }
 
-// withSourceNode adds the choice of a node to a form about one volume that has unreplicated disks.
+// withSourceNode adds a field for the source node if the form is about a single unreplicated volume.
 func withSourceNode(f Facts, v url.Values, fields ...Field) []Field {
 	if len(v["volume"]) != 1 {
 		return fields
@@ -118,7 +118,7 @@ func withSourceNode(f Facts, v url.Values, fields ...Field) []Field {
 	if nodes == nil {
 		return fields
 	}
-	choice := Field{Name: "node", Label: "From node", Kind: "select", Options: []Option{{"", "choose a node"}},
+	choice := Field{Name: "node", Label: "Source node", Kind: "select", Options: []Option{{"", "select a node"}},
 		Help: "The volume is not replicated: each node has different data."}
 	for _, n := range nodes {
 		choice.Options = append(choice.Options, Option{n, n})

@@ -9,49 +9,49 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
 )
 
-func storageActions() []Action { return []Action{makePool(), deletePool()} }
+func storageActions() []Action { return []Action{createPool(), deletePool()} }
 
 func toStorage(url.Values) Link { return Link{"Storage", "/storage"} }
 
-// makePool makes a pool of devices, each of which is written as NODE:PATH. Those of one node
-// become one pool.
-func makePool() Action {
-	return Action{Name: "make-pool", Verb: "Make the pool", Back: toStorage, Each: byNode,
+// createPool creates storage pools from devices, each of which is specified as NODE:PATH. All devices of one
+// node form one pool.
+func createPool() Action {
+	return Action{Name: "create-pool", Button: "Create storage pool", Back: toStorage, Split: splitByNode,
 		Title: func(v url.Values) string {
 			if len(v["device"]) == 1 {
 				node, device, _ := strings.Cut(v.Get("device"), ":")
-				return "Use " + device + " of " + node
+				return "Use " + device + " on " + node
 			}
-			return "Use " + Count(len(v["device"]), "disk") + " of " + Count(len(byNode(v)), "node")
+			return "Use " + Count(len(v["device"]), "disk") + " on " + Count(len(splitByNode(v)), "node")
 		},
-		Text: "The whole device becomes a storage pool. It has to be empty; Holdfast checks that once more.",
+		Text: "The entire device becomes a storage pool. It must be empty, which Holdfast verifies again.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("device"), {Name: "name", Label: "Name of the storage pool", Kind: "text", Help: "Nodes share the name where groups may use either."},
+			return []Field{hidden("device"), {Name: "name", Label: "Name of the storage pool", Kind: "text", Help: "Use the same name on all nodes whose pools a resource group may choose from."},
 				{Name: "kind", Label: "Kind", Kind: "select", Options: poolKinds()}}
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
+		Call: func(v url.Values) (Call, []FieldError) {
 			n, node, devices := strings.TrimSpace(v.Get("name")), "", []string{}
 			for _, d := range v["device"] {
-				on, path, _ := strings.Cut(d, ":")
-				node, devices = on, append(devices, path)
+				deviceNode, path, _ := strings.Cut(d, ":")
+				node, devices = deviceNode, append(devices, path)
 			}
-			words := append([]string{"linstor", "physical-storage", "create-device-pool", strings.ReplaceAll(strings.ToLower(v.Get("kind")), "_", ""), node}, devices...)
-			return Call{Method: "POST", Path: at("physical-storage", node),
+			args := append([]string{"linstor", "physical-storage", "create-device-pool", strings.ReplaceAll(strings.ToLower(v.Get("kind")), "_", ""), node}, devices...)
+			return Call{Method: "POST", Path: apiPath("physical-storage", node),
 				Body:    v1.PhysicalStorageCreate{ProviderKind: v1.ProviderKind(v.Get("kind")), DevicePaths: devices, PoolName: n, WithStoragePool: &v1.PhysicalStorageStoragePoolCreate{Name: n}},
-				Command: command(append(words, "--pool-name", n, "--storage-pool", n)...)}, needed(v, "name", "device")
+				Command: command(append(args, "--pool-name", n, "--storage-pool", n)...)}, required(v, "name", "device")
 		}}
 }
 
-// byNode divides the devices of a form by their nodes.
-func byNode(v url.Values) []url.Values {
+// splitByNode divides a form into one form for the devices of each node.
+func splitByNode(v url.Values) []url.Values {
 	var nodes []string
-	of := map[string][]string{}
+	devices := map[string][]string{}
 	for _, d := range v["device"] {
 		node, _, _ := strings.Cut(d, ":")
-		if of[node] == nil {
+		if devices[node] == nil {
 			nodes = append(nodes, node)
 		}
-		of[node] = append(of[node], d)
+		devices[node] = append(devices[node], d)
 	}
 	if len(nodes) == 0 {
 		return []url.Values{v}
@@ -59,24 +59,24 @@ func byNode(v url.Values) []url.Values {
 	out := make([]url.Values, 0, len(nodes))
 	for _, n := range nodes {
 		form := maps.Clone(v)
-		form["device"] = of[n]
+		form["device"] = devices[n]
 		out = append(out, form)
 	}
 	return out
 }
 
-// poolKinds are the kinds of pools that can be made of a device, thin ones first.
+// poolKinds returns the kinds of storage pools that can be created on a device, thin kinds first.
 func poolKinds() []Option {
 	var thin, thick []Option
 	for _, k := range capability.Pools(capability.Implemented | capability.OnDevices) {
-		words := "all space at once"
+		features := "thick provisioning"
 		if k.Has(capability.Thin) {
-			words = "space as it is written"
+			features = "thin provisioning"
 		}
 		if k.Has(capability.Snapshots) {
-			words += ", snapshots"
+			features += ", snapshots"
 		}
-		o := Option{string(k.Kind), string(k.Kind) + ": " + words}
+		o := Option{string(k.Kind), string(k.Kind) + ": " + features}
 		if k.Has(capability.Thin) {
 			thin = append(thin, o)
 		} else {
@@ -87,12 +87,12 @@ func poolKinds() []Option {
 }
 
 func deletePool() Action {
-	return Action{Name: "delete-pool", Verb: "Delete the storage pool", Back: toStorage,
-		Title:  func(v url.Values) string { return "Delete storage pool " + v.Get("pool") + " of " + v.Get("node") },
-		Text:   "Holdfast forgets the pool. What it is made of stays on the node.",
+	return Action{Name: "delete-pool", Button: "Delete storage pool", Back: toStorage,
+		Title:  func(v url.Values) string { return "Delete storage pool " + v.Get("pool") + " on " + v.Get("node") },
+		Text:   "Holdfast removes the pool from its database. The backing storage remains on the node.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("node"), hidden("pool")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "DELETE", Path: at("nodes", v.Get("node"), "storage-pools", v.Get("pool")),
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool")),
 				Command: command("linstor", "storage-pool", "delete", v.Get("node"), v.Get("pool"))}, nil
 		}}
 }

@@ -15,8 +15,8 @@ func volumeActions() []Action {
 }
 
 func spawn() Action {
-	return Action{Name: "spawn", Verb: "Make the volume", Title: func(url.Values) string { return "New volume" },
-		Text: "The resource group says how many copies there will be, and where they may be.",
+	return Action{Name: "spawn", Button: "Create volume", Title: func(url.Values) string { return "New volume" },
+		Text: "The resource group determines the number of replicas and their placement.",
 		Back: func(v url.Values) Link {
 			if n := v.Get("name"); n != "" {
 				return Link{n, "/volumes/" + url.PathEscape(n)}
@@ -24,29 +24,29 @@ func spawn() Action {
 			return Link{"Volumes", "/volumes"}
 		},
 		Fields: func(f Facts, _ url.Values) []Field {
-			return []Field{{Name: "name", Label: "Name", Kind: "text"}, {Name: "size", Label: "Size", Kind: "size", Help: "such as 20G or 500M"}, groupField(f)}
+			return []Field{{Name: "name", Label: "Name", Kind: "text"}, {Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
-			wrong := needed(v, "name", "size", "group")
+		Call: func(v url.Values) (Call, []FieldError) {
+			invalid := required(v, "name", "size", "group")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
 			if err != nil && v.Get("size") != "" {
-				wrong = append(wrong, Wrong{"size", describe.Capitalize(err.Error()) + "."})
+				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
 			}
-			return Call{Method: "POST", Path: at("resource-groups", v.Get("group"), "spawn"),
+			return Call{Method: "POST", Path: apiPath("resource-groups", v.Get("group"), "spawn"),
 				Body:    v1.ResourceGroupSpawn{ResourceDefinitionName: strings.TrimSpace(v.Get("name")), VolumeSizes: []int64{kib}},
-				Command: command("linstor", "resource-group", "spawn-resources", v.Get("group"), strings.TrimSpace(v.Get("name")), sizeArg(kib))}, wrong
+				Command: command("linstor", "resource-group", "spawn-resources", v.Get("group"), strings.TrimSpace(v.Get("name")), sizeArg(kib))}, invalid
 		}}
 }
 
-// Copies writes a number of copies.
-func Copies(n int) string {
+// formatReplicas formats a number of replicas.
+func formatReplicas(n int) string {
 	if n == 1 {
-		return "1 copy"
+		return "1 replica"
 	}
-	return Number(n) + " copies"
+	return Number(n) + " replicas"
 }
 
-// sizeArg writes a size as the command line takes it, exactly.
+// sizeArg formats a size exactly, as a command-line argument.
 func sizeArg(kib int64) string {
 	for _, u := range []struct {
 		kib  int64
@@ -60,44 +60,44 @@ func sizeArg(kib int64) string {
 }
 
 func grow() Action {
-	return Action{Name: "grow", Verb: "Grow it", Title: func(v url.Values) string { return "Grow " + volumes(v) }, Back: toVolume, Each: eachOf("volume"),
-		Text: "The volume stays in use meanwhile. A file system on it has to be grown afterwards.",
+	return Action{Name: "grow", Button: "Grow volume", Title: func(v url.Values) string { return "Grow " + volumeSubject(v) }, Back: toVolume, Split: splitBy("volume"),
+		Text: "The volume remains available. A file system on it must be grown afterwards.",
 		Fields: func(f Facts, v url.Values) []Field {
-			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "such as 20G or 500M"}
+			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or 500M"}
 			out := []Field{hidden("volume"), size}
 			d, ok := f.World.Definitions.Get(v.Get("volume"))
 			if !ok || len(d.Volumes) == 0 || len(v["volume"]) > 1 {
 				return out
 			}
-			out[1].Help = "now " + Size(d.Volumes[0].SizeKiB)
+			out[1].Help = "Currently " + Size(d.Volumes[0].SizeKiB)
 			if len(d.Volumes) == 1 {
 				return out
 			}
 			number := Field{Name: "number", Label: "Volume", Kind: "select"}
 			for _, vd := range d.Volumes {
 				n := strconv.Itoa(vd.Number)
-				number.Options = append(number.Options, Option{n, n + " (now " + Size(vd.SizeKiB) + ")"})
+				number.Options = append(number.Options, Option{n, n + " (currently " + Size(vd.SizeKiB) + ")"})
 			}
 			return append(out, number)
 		},
-		Call: func(v url.Values) (Call, []Wrong) {
-			wrong := needed(v, "size")
+		Call: func(v url.Values) (Call, []FieldError) {
+			invalid := required(v, "size")
 			kib, err := name.ParseSizeKiB(v.Get("size"), "G")
-			if err != nil && len(wrong) == 0 {
-				wrong = append(wrong, Wrong{"size", describe.Capitalize(err.Error()) + "."})
+			if err != nil && len(invalid) == 0 {
+				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
 			}
 			number := v.Get("number")
 			if number == "" {
 				number = "0"
 			}
-			return Call{Method: "PUT", Path: at("resource-definitions", v.Get("volume"), "volume-definitions", number), Body: v1.VolumeDefinitionModify{SizeKiB: &kib},
-				Command: command("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib))}, wrong
+			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number), Body: v1.VolumeDefinitionModify{SizeKiB: &kib},
+				Command: command("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib))}, invalid
 		}}
 }
 
-// deletion is what has to be typed: a name, or what happens to several volumes. Their number may
-// change when some are left out.
-func deletion(_ Facts, v url.Values) string {
+// confirmDeletion returns the confirmation text: the volume name, or the word "delete" for several volumes.
+// Their number is not used because it changes if some are skipped.
+func confirmDeletion(_ Facts, v url.Values) string {
 	if len(v["volume"]) > 1 {
 		return "delete"
 	}
@@ -105,12 +105,12 @@ func deletion(_ Facts, v url.Values) string {
 }
 
 func deleteVolume() Action {
-	return Action{Name: "delete-volume", Verb: "Delete with all data", Title: func(v url.Values) string { return "Delete " + volumes(v) }, Each: eachOf("volume"),
-		Text: "All copies of the data are destroyed. This cannot be undone.", Confirm: deletion,
+	return Action{Name: "delete-volume", Button: "Delete with all data", Title: func(v url.Values) string { return "Delete " + volumeSubject(v) }, Split: splitBy("volume"),
+		Text: "All replicas and their data are destroyed. This cannot be undone.", Confirm: confirmDeletion,
 		Back:   func(url.Values) Link { return Link{"Volumes", "/volumes"} },
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume")} },
-		Call: func(v url.Values) (Call, []Wrong) {
-			return Call{Method: "DELETE", Path: at("resource-definitions", v.Get("volume")),
+		Call: func(v url.Values) (Call, []FieldError) {
+			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume")),
 				Command: command("linstor", "resource-definition", "delete", v.Get("volume"))}, nil
 		}}
 }

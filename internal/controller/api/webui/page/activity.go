@@ -8,79 +8,79 @@ import (
 	"github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Activity is what is going on, what has happened, and what went wrong meanwhile.
+// Activity is the page that lists alerts, running operations, changes and error reports.
 type Activity struct {
-	Wanted  Wanted
-	Needs   []NeedRow
+	Filter  ActivityFilter
+	Alerts  []AlertRow
 	Syncs   []Sync
 	Running []TransferRow
 	Changes []Change
 	More    int
 	Reports []Report
-	// Spans are the times to choose from.
-	Spans []Option
+	// Periods are the selectable time ranges.
+	Periods []Option
 }
 
-// Wanted narrows the activity; it is the query of the page's address.
-type Wanted struct {
+// ActivityFilter filters the activity page. It corresponds to the query of the page's URL.
+type ActivityFilter struct {
 	Text string
-	// All includes what the cluster does by itself.
+	// All includes the changes that the cluster made automatically.
 	All bool
-	// Within is how far back changes and reports go, as a length of time; empty for everything.
+	// Within is the maximum age of changes and reports as a duration, or empty for no limit.
 	Within string
 }
 
-// ReadWanted reads what is wanted from an address.
-func ReadWanted(q url.Values) Wanted {
-	return Wanted{Text: strings.TrimSpace(q.Get("q")), All: q.Get("all") != "", Within: q.Get("within")}
+// ParseActivityFilter parses the filter from a URL query.
+func ParseActivityFilter(q url.Values) ActivityFilter {
+	return ActivityFilter{Text: strings.TrimSpace(q.Get("q")), All: q.Get("all") != "", Within: q.Get("within")}
 }
 
-// begin is the time from which on something counts.
-func (w Wanted) begin(now time.Time) time.Time {
-	span, err := time.ParseDuration(w.Within)
+// start returns the start of the selected time range.
+func (f ActivityFilter) start(now time.Time) time.Time {
+	span, err := time.ParseDuration(f.Within)
 	if err != nil {
 		return time.Time{}
 	}
 	return now.Add(-span)
 }
 
-func (w Wanted) has(text string) bool {
-	return strings.Contains(strings.ToUpper(text), strings.ToUpper(w.Text))
+func (f ActivityFilter) matches(text string) bool {
+	return strings.Contains(strings.ToUpper(text), strings.ToUpper(f.Text))
 }
 
 // Report is an error report.
 type Report struct {
-	ID, Node, What string
-	At             time.Time
-	Text           string
+	ID, Node, Summary string
+	At                time.Time
+	Text              string
 }
 
-// Rows that the activity page shows.
+// Row limits of the activity page.
 const (
 	activityChanges = 100
 	activityReports = 20
 )
 
-// ShowActivity lists what is under way and the newest changes.
-func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, wanted Wanted) Activity {
-	out := Activity{Wanted: wanted, Running: transfers(f, wanted.Text), Spans: []Option{{"", "all that is kept"}, {"1h", "the last hour"}, {"24h", "the last day"}, {"168h", "the last week"}}}
+// ShowActivity builds the activity page.
+func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, filter ActivityFilter) Activity {
+	out := Activity{Filter: filter, Running: activeTransfers(f, filter.Text), Periods: []Option{{"", "all time"}, {"1h", "last hour"}, {"24h", "last day"}, {"168h", "last week"}}}
 	for _, n := range f.Status.Alerts {
-		if len(out.Needs) < activityChanges && wanted.has(n.Resource+" "+n.Node+" "+n.Message) {
-			out.Needs = append(out.Needs, needRow(n))
+		if len(out.Alerts) < activityChanges && filter.matches(n.Resource+" "+n.Node+" "+n.Message) {
+			out.Alerts = append(out.Alerts, alertRow(n))
 		}
 	}
 	for _, s := range f.Syncs {
-		if len(out.Syncs) < activityChanges && wanted.has(s.Resource+" "+s.From+" "+s.To) {
+		if len(out.Syncs) < activityChanges && filter.matches(s.Resource+" "+s.From+" "+s.To) {
 			out.Syncs = append(out.Syncs, s)
 		}
 	}
-	begin := wanted.begin(f.Now)
+	start := filter.start(f.Now)
 	for _, e := range journal {
-		if e.Time.Before(begin) || !wanted.All && !byPeople(e) {
+		if e.Time.Before(start) || !filter.All && !isUserChange(e) {
 			continue
 		}
-		c := change(f.World, e)
-		if !wanted.has(c.What + " " + c.Who + " " + strings.Join(c.Details, " ")) {
+		c := newChange(f.World, e)
+		if !filter.matches(c.Object + " " + c.Actor + " " + strings.Join(c.Details, " ")) {
 			continue
 		}
 		if len(out.Changes) == activityChanges {
@@ -91,18 +91,18 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 	}
 	for _, r := range reports {
 		row := ShowReport(r)
-		if len(out.Reports) < activityReports && !row.At.Before(begin) && wanted.has(row.Node+" "+row.What) {
+		if len(out.Reports) < activityReports && !row.At.Before(start) && filter.matches(row.Node+" "+row.Summary) {
 			out.Reports = append(out.Reports, row)
 		}
 	}
 	return out
 }
 
-// ShowReport is the page of an error report.
+// ShowReport builds the page of an error report.
 func ShowReport(r v1.ErrorReport) Report {
-	what := r.ExceptionMessage
-	if what == "" {
-		what = r.Exception
+	summary := r.ExceptionMessage
+	if summary == "" {
+		summary = r.Exception
 	}
-	return Report{ID: r.Filename, Node: r.NodeName, What: what, At: time.UnixMilli(r.ErrorTime), Text: r.Text}
+	return Report{ID: r.Filename, Node: r.NodeName, Summary: summary, At: time.UnixMilli(r.ErrorTime), Text: r.Text}
 }

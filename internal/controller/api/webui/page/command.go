@@ -6,7 +6,7 @@ import (
 	"unicode"
 )
 
-// command makes a command line that can be copied into a shell.
+// command formats a command line that can be pasted into a shell.
 func command(args ...string) string {
 	out := make([]string, len(args))
 	for i, a := range args {
@@ -20,18 +20,18 @@ func command(args ...string) string {
 	return strings.Join(out, " ")
 }
 
-// safeToPaste tells whether the values of a form stay what they are on a command line. A link
-// from a stranger can fill in a form, and quotes do not help against all: a program takes a word
-// with a dash for an option, a terminal acts on control characters, and some shells read a
-// backslash within quotes.
+// safeToPaste reports whether the values of a form keep their meaning on a command line. A link from an
+// attacker can prefill a form, and quoting does not prevent every attack: a command treats a word that starts
+// with a dash as an option, a terminal interprets control characters, and some shells interpret a backslash
+// inside quotes.
 func safeToPaste(form url.Values) bool {
 	for field, values := range form {
 		for _, value := range values {
 			if strings.ContainsFunc(value, func(c rune) bool { return !unicode.IsPrint(c) || c == '\\' }) {
 				return false
 			}
-			// The value of a property comes after the end of the options; other fields may be lists.
-			if field != "value" && dashed(value) {
+			// A property value follows the end-of-options marker. Other fields may be lists.
+			if field != "value" && hasLeadingDash(value) {
 				return false
 			}
 		}
@@ -39,8 +39,8 @@ func safeToPaste(form url.Values) bool {
 	return true
 }
 
-// dashed tells whether a value, or a part of a list, begins with a dash.
-func dashed(value string) bool {
+// hasLeadingDash reports whether a value, or any element of a list, starts with a dash.
+func hasLeadingDash(value string) bool {
 	for part := range strings.FieldsFuncSeq(value, func(c rune) bool { return c == ',' || c == ':' }) {
 		if strings.HasPrefix(strings.TrimPrefix(strings.TrimSpace(part), "Aux/"), "-") {
 			return true

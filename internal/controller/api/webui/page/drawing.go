@@ -10,13 +10,12 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Drawing shows replicas as points and their connections as lines, in units of a view
-// box of 320 by 200.
+// Drawing is a diagram of replicas and their connections, in the coordinates of a 320 by 200 view box.
 type Drawing struct {
 	Points []Point
 	Lines  []Line
-	// Words say the same to those who do not see it.
-	Words string
+	// Description is the text alternative for screen readers.
+	Description string
 }
 
 // Point is a replica in a drawing.
@@ -27,19 +26,19 @@ type Point struct {
 	HasDisk     bool
 }
 
-// Line is the connection of two replicas.
+// Line is the connection between two replicas.
 type Line struct {
 	X1, Y1, X2, Y2 int
 	Tone           Tone
 }
 
-// mostPoints is how many replicas can be told apart in a drawing.
-const mostPoints = 8
+// maxPoints is the largest number of replicas that a drawing can show legibly.
+const maxPoints = 8
 
-// draw is nil for what has no connections, or too many.
+// draw returns the diagram of a volume, or nil if it has fewer than two or too many replicas.
 func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 	rs := replica.Replicas(w, d.Name)
-	if len(rs) < 2 || len(rs) > mostPoints {
+	if len(rs) < 2 || len(rs) > maxPoints {
 		return nil
 	}
 	out := &Drawing{}
@@ -56,23 +55,23 @@ func draw(w *model.World, d *model.Definition, h alerts.Health) *Drawing {
 		c, ok := h.Replicas[r.Node]
 		p.Label, p.HasDisk = disklessLabel(r), ok
 		if ok {
-			p.Label = copyLabel(c)
+			p.Label = replicaLabel(c)
 		}
 		out.Points = append(out.Points, p)
 	}
-	var broken []string
+	var disconnected []string
 	for i, a := range rs {
 		for j := i + 1; j < len(rs); j++ {
 			l := Line{out.Points[i].X, out.Points[i].Y, out.Points[j].X, out.Points[j].Y, linkTone(w, a, rs[j])}
 			if l.Tone == ToneBad {
-				broken = append(broken, a.Node+" and "+rs[j].Node)
+				disconnected = append(disconnected, a.Node+" and "+rs[j].Node)
 			}
 			out.Lines = append(out.Lines, l)
 		}
 	}
-	out.Words = "All replicas are connected with each other."
-	if len(broken) > 0 {
-		out.Words = "Not connected: " + strings.Join(broken, ", ") + "."
+	out.Description = "All replicas are connected."
+	if len(disconnected) > 0 {
+		out.Description = "Disconnected: " + strings.Join(disconnected, ", ") + "."
 	}
 	return out
 }

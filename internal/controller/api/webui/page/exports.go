@@ -5,10 +5,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Exports is the page of what clients outside of the cluster use.
+// Exports is the page of the volumes that are exported to clients outside the cluster.
 type Exports struct{ Rows []ExportRow }
 
-// ExportRow is a target of the gateway.
+// ExportRow is a gateway target.
 type ExportRow struct {
 	Name, Kind, Volume, Node string
 	Addresses                string
@@ -16,11 +16,11 @@ type ExportRow struct {
 	Stopped                  bool
 }
 
-// ShowExports lists the gateway's targets.
+// ShowExports builds the exports page.
 func ShowExports(f Facts) Exports {
 	var out Exports
 	for t := range f.World.Targets.All {
-		row := ExportRow{Name: t.ID, Kind: string(t.Kind), Volume: t.Definition, Node: gateway.Active(f.World, t), Addresses: And(t.Addresses), Stopped: t.Stopped,
+		row := ExportRow{Name: t.ID, Kind: string(t.Kind), Volume: t.Definition, Node: gateway.ActiveNode(f.World, t), Addresses: And(t.Addresses), Stopped: t.Stopped,
 			Label: Label{ToneQuiet, "good", "served"}}
 		switch {
 		case t.Stopped:
@@ -33,7 +33,7 @@ func ShowExports(f Facts) Exports {
 	return out
 }
 
-// Protocol is the kind of an export as people write it.
+// Protocol returns the display name of the export's protocol.
 func (r ExportRow) Protocol() string {
 	return map[string]string{string(model.TargetISCSI): "iSCSI", string(model.TargetNFS): "NFS", string(model.TargetNVMe): "NVMe/TCP"}[r.Kind]
 }

@@ -1,8 +1,8 @@
-// Package page says what each page of the web interface shows: pure functions from the
-// state to values that the templates of package view write down.
+// Package page computes the content of each page of the web UI. Its functions are pure functions from the
+// cluster state to the values that the templates of package view render.
 //
-// Invariant: a page decides nothing. It asks the functions that the API, the rules and
-// the command line ask, so that they all tell the same story.
+// Invariant: pages contain no decision logic of their own. They call the same functions as the API, the rules
+// and the command line, so that all of them report the same state.
 package page
 
 import (
@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Tone says how much a thing wants to be seen.
+// Tone is the visual emphasis of an element.
 type Tone string
 
-// Tones. What is well is quiet: colour is for what needs somebody.
+// Tones. Healthy objects are shown without color, which is reserved for objects that need attention.
 const (
 	ToneQuiet     Tone = "quiet"
 	ToneWorking   Tone = "working"
@@ -25,59 +25,59 @@ const (
 	ToneUnknown   Tone = "unknown"
 )
 
-// Label is a state as a shape and words.
+// Label displays a state as an icon and a text.
 type Label struct {
 	Tone Tone
-	// Icon names a shape of the templates.
+	// Icon is the name of an icon in the templates.
 	Icon string
 	Text string
 }
 
-// Link is an address with its words.
+// Link is a hyperlink.
 type Link struct{ Text, Href string }
 
-// Facts are what pages are made of.
+// Facts contains the state from which pages are built.
 type Facts struct {
 	World  *model.World
 	Status v1.ClusterStatus
-	// Healths is how the data of each volume is, as the status was judged.
-	Healths map[*model.Definition]alerts.Health
-	// Syncs are the copies that are being brought up to date.
+	// VolumeHealth is the health of each volume, from the same evaluation as Status.
+	VolumeHealth map[*model.Definition]alerts.Health
+	// Syncs are the running resyncs.
 	Syncs []Sync
-	// Progress is how far transfers are, by their ids.
+	// Progress is the progress of transfers by transfer ID.
 	Progress map[string]v1.BackupProgress
 	Now      time.Time
 }
 
-// health is how the data of a volume is.
+// health returns the health of a volume.
 func (f Facts) health(d *model.Definition) alerts.Health {
-	if h, ok := f.Healths[d]; ok {
+	if h, ok := f.VolumeHealth[d]; ok {
 		return h
 	}
 	return alerts.HealthOf(f.World, d)
 }
 
-// Frame is what every page has around its content.
+// Frame contains the data that all pages have in common.
 type Frame struct {
 	Title string
-	// Section is the address of the navigation's entry that is current.
+	// Section is the URL of the current navigation entry.
 	Section string
-	// Live names what the page is about, for the stream of changes; empty pages stay as
-	// they are.
+	// Live identifies the subject of the page for the event stream. If it is empty, the page is not updated
+	// automatically.
 	Live string
-	// Seen is the number of the newest change that the page knows.
+	// Seen is the sequence number of the newest change that the page reflects.
 	Seen uint64
 	Now  time.Time
-	// Scheme is light or dark; empty follows the system.
+	// Scheme is light, dark, or empty to follow the system setting.
 	Scheme string
-	// Reader tells that who looks may change nothing.
-	Reader bool
-	// Alarm is the number of things that need somebody.
-	Alarm int
-	Body  any
+	// ReadOnly means that the user has read-only access.
+	ReadOnly bool
+	// AlertCount is the number of active alerts.
+	AlertCount int
+	Body       any
 }
 
-// Nav are the entries of the navigation.
+// Nav returns the navigation entries.
 func Nav() []Link {
 	return []Link{{"Overview", "/"}, {"Volumes", "/volumes"}, {"Nodes", "/nodes"}, {"Storage", "/storage"}, {"Groups", "/groups"}, {"Protection", "/protection"}, {"Activity", "/activity"}}
 }

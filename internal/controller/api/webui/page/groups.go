@@ -11,29 +11,29 @@ import (
 // Groups is the page of all resource groups.
 type Groups struct{ Rows []GroupRow }
 
-// GroupRow is a resource group with its policy in words.
+// GroupRow is a resource group with a description of its policy.
 type GroupRow struct {
 	Name, Policy, Description string
 	Volumes                   int
-	// Lacking counts the volumes with fewer copies than the group asks for, Astray those with a
-	// copy that the group would not place where it is.
-	Lacking, Astray int
-	Default         bool
+	// UnderReplicated counts the volumes with fewer replicas than the group requires. Misplaced counts the
+	// volumes with a replica that violates the group's policy.
+	UnderReplicated, Misplaced int
+	Default                    bool
 }
 
-// ShowGroups lists the groups.
+// ShowGroups builds the resource groups page.
 func ShowGroups(f Facts) Groups {
 	var out Groups
 	for g := range f.World.Groups.All {
-		row := GroupRow{Name: g.Name, Policy: policy(g), Description: g.Description, Default: model.Key(g.Name) == model.Key(model.DefaultGroup)}
-		astray := placement.ViolationChecker(f.World, g)
+		row := GroupRow{Name: g.Name, Policy: describePolicy(g), Description: g.Description, Default: model.Key(g.Name) == model.Key(model.DefaultGroup)}
+		violations := placement.ViolationChecker(f.World, g)
 		for d := range f.World.DefinitionsOf(g.Name) {
 			row.Volumes++
-			if len(astray(d)) > 0 {
-				row.Astray++
+			if len(violations(d)) > 0 {
+				row.Misplaced++
 			}
 			if h := f.health(d); d.Deleting == nil && len(h.Replicas) < h.Desired {
-				row.Lacking++
+				row.UnderReplicated++
 			}
 		}
 		out.Rows = append(out.Rows, row)
@@ -41,35 +41,35 @@ func ShowGroups(f Facts) Groups {
 	return out
 }
 
-// policy puts what a group asks for into a sentence.
-func policy(g *model.Group) string {
-	parts := []string{"copies as many as are placed by hand"}
+// describePolicy describes the placement policy of a group in one sentence.
+func describePolicy(g *model.Group) string {
+	parts := []string{"replicas are placed manually"}
 	if n := g.PlaceCount(); n > 0 {
-		parts[0] = Copies(n)
+		parts[0] = formatReplicas(n)
 	}
 	f := g.Filter
 	for _, p := range []struct {
-		words string
-		list  []string
-	}{{"in storage pool ", poolsAsked(g)}, {"on ", f.NodeNameList}, {"on nodes that differ in ", bare(f.ReplicasOnDifferent)}, {"on nodes with the same ", bare(f.ReplicasOnSame)},
+		prefix string
+		list   []string
+	}{{"in storage pool ", requiredPools(g)}, {"on ", f.NodeNameList}, {"on nodes with different ", trimAux(f.ReplicasOnDifferent)}, {"on nodes with the same ", trimAux(f.ReplicasOnSame)},
 		{"not with ", f.NotPlaceWithRsc}, {"layers ", f.LayerStack}} {
 		if len(p.list) > 0 {
-			parts = append(parts, p.words+And(p.list))
+			parts = append(parts, p.prefix+And(p.list))
 		}
 	}
 	return describe.Capitalize(strings.Join(parts, ", "))
 }
 
-// poolsAsked are the storage pools that a group asks for.
-func poolsAsked(g *model.Group) []string {
+// requiredPools returns the storage pools that a group is restricted to.
+func requiredPools(g *model.Group) []string {
 	if len(g.Filter.StoragePoolList) == 0 && g.Filter.StoragePool != "" {
 		return []string{g.Filter.StoragePool}
 	}
 	return g.Filter.StoragePoolList
 }
 
-// bare takes the namespace off the names of users' own properties.
-func bare(keys []string) []string {
+// trimAux removes the Aux/ prefix from property keys.
+func trimAux(keys []string) []string {
 	var out []string
 	for _, k := range keys {
 		out = append(out, strings.TrimPrefix(k, "Aux/"))

@@ -6,64 +6,64 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 )
 
-// worst counts the volumes that the cluster's tally does not tell apart, or leaves out.
-type worst struct{ split, held, bare int }
+// extraCounts counts the volumes in states that the cluster status does not distinguish or does not include.
+type extraCounts struct{ standAlone, suspended, empty int }
 
-func countWorst(f Facts) worst {
-	var out worst
-	for d, h := range f.Healths {
+func countExtra(f Facts) extraCounts {
+	var out extraCounts
+	for d, h := range f.VolumeHealth {
 		switch {
 		case h.StandAlone:
-			out.split++
+			out.standAlone++
 		case len(h.Suspended) > 0:
-			out.held++
+			out.suspended++
 		case h.State == alerts.StateEmpty && len(d.Volumes) > 0:
-			out.bare++
+			out.empty++
 		}
 	}
 	return out
 }
 
-// headline says first what is worst.
+// headline returns the headline of the overview, which describes the most severe state, and a summary line.
 func headline(f Facts) (Label, string) {
-	r, n, w := f.Status.Resources, f.Status.Nodes, countWorst(f)
-	heard := fmt.Sprintf("%d of %s heard from.", n.Online, Count(n.Total, "node"))
+	r, n, extra := f.Status.Resources, f.Status.Nodes, countExtra(f)
+	nodesOnline := fmt.Sprintf("%d of %s online.", n.Online, Count(n.Total, "node"))
 	if n.Total == 0 {
-		heard = "No node is known either."
+		nodesOnline = "There are no nodes."
 	}
-	total := r.Total + w.bare
-	some := func(k int, one, many string) string {
+	total := r.Total + extra.empty
+	sentence := func(k int, singular, plural string) string {
 		if k == 1 {
-			many = one
+			plural = singular
 		}
-		return fmt.Sprintf("%s of %s %s.", Number(k), Count(total, "volume"), many)
+		return fmt.Sprintf("%s of %s %s.", Number(k), Count(total, "volume"), plural)
 	}
 	switch {
 	case total == 0:
-		return Label{ToneQuiet, "none", "There are no volumes yet."}, heard
+		return Label{ToneQuiet, "none", "There are no volumes yet."}, nodesOnline
 	case r.Unreachable > 0:
-		return Label{ToneBad, "bad", some(r.Unreachable, "cannot be used", "cannot be used")}, heard
-	case w.held > 0:
-		return Label{ToneBad, "bad", some(w.held, "has its writes held", "have their writes held")}, heard
-	case w.split > 0:
-		return Label{ToneBad, "bad", some(w.split, "is disconnected", "are disconnected")}, heard
+		return Label{ToneBad, "bad", sentence(r.Unreachable, "is unavailable", "are unavailable")}, nodesOnline
+	case extra.suspended > 0:
+		return Label{ToneBad, "bad", sentence(extra.suspended, "has suspended I/O", "have suspended I/O")}, nodesOnline
+	case extra.standAlone > 0:
+		return Label{ToneBad, "bad", sentence(extra.standAlone, "is disconnected", "are disconnected")}, nodesOnline
 	case r.Unknown > 0:
 		return Label{ToneAttention, "unknown",
-			some(r.Unknown, "is in an unknown state", "are in an unknown state")}, heard
-	case w.bare > 0:
-		return Label{ToneAttention, "attention", some(w.bare, "has no copy on any node", "have no copy on any node")}, heard
+			sentence(r.Unknown, "is in an unknown state", "are in an unknown state")}, nodesOnline
+	case extra.empty > 0:
+		return Label{ToneAttention, "attention", sentence(extra.empty, "has no replica on any node", "have no replica on any node")}, nodesOnline
 	case r.Degraded > 0:
-		return Label{ToneAttention, "attention", some(r.Degraded, "lacks a copy", "lack a copy")}, "No data is out of reach. " + heard
+		return Label{ToneAttention, "attention", sentence(r.Degraded, "is degraded", "are degraded")}, "All data is accessible. " + nodesOnline
 	case r.Unreplicated > 0:
-		return Label{ToneAttention, "attention", some(r.Unreplicated, "is not replicated", "are not replicated")}, heard
+		return Label{ToneAttention, "attention", sentence(r.Unreplicated, "is not replicated", "are not replicated")}, nodesOnline
 	case r.Pending > 0 && f.World.ControllerStatus().SafeModeReason != "":
-		return Label{ToneUnknown, "unknown", "How the volumes are is not known."}, "The controller does not speak to the nodes while they get no orders."
+		return Label{ToneUnknown, "unknown", "The state of the volumes is unknown."}, "The controller is in safe mode and sends no instructions to the nodes."
 	case r.Pending > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting to hear from %s.", Count(n.Pending, "node"))}, heard
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting for %s to report.", Count(n.Pending, "node"))}, nodesOnline
 	case r.Syncing > 0:
-		return Label{ToneWorking, "working", fmt.Sprintf("All data can be used; %s %s being brought up to date.", Count(r.Syncing, "volume"), be(r.Syncing))}, heard
+		return Label{ToneWorking, "working", fmt.Sprintf("All data is accessible; %s %s syncing.", Count(r.Syncing, "volume"), isOrAre(r.Syncing))}, nodesOnline
 	case total == 1:
-		return Label{ToneQuiet, "good", "The volume has all its copies."}, heard
+		return Label{ToneQuiet, "good", "The volume is healthy."}, nodesOnline
 	}
-	return Label{ToneQuiet, "good", fmt.Sprintf("All %s volumes have all their copies.", Number(total))}, heard
+	return Label{ToneQuiet, "good", fmt.Sprintf("All %s volumes are healthy.", Number(total))}, nodesOnline
 }

@@ -11,50 +11,50 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Change is one entry of the journal in words.
+// Change is a journal entry prepared for display.
 type Change struct {
 	Revision int64
 	At       time.Time
-	Who      string
-	// What is the object that matters most, with the kind before it.
-	Kind, What string
+	Actor    string
+	// Kind and Object identify the most significant object of the change.
+	Kind, Object string
 	// Verb is created, changed or deleted.
 	Verb string
-	// More is the number of other objects that changed with it.
+	// More is the number of other objects in the same change.
 	More    int
 	Details []string
 }
 
-// recent are the newest changes that somebody asked for: what the cluster does by itself
-// follows from them.
-func recent(w *model.World, journal []v1.JournalEntry, limit int) []Change {
+// recentChanges returns the newest changes that users requested. Automatic changes are omitted because they
+// are consequences of those.
+func recentChanges(w *model.World, journal []v1.JournalEntry, limit int) []Change {
 	var out []Change
 	for _, e := range journal {
 		if len(out) == limit {
 			break
 		}
-		if byPeople(e) {
-			out = append(out, change(w, e))
+		if isUserChange(e) {
+			out = append(out, newChange(w, e))
 		}
 	}
 	return out
 }
 
-// byPeople tells whether somebody asked for a change: the API notes where a call has come from.
-func byPeople(e v1.JournalEntry) bool {
+// isUserChange reports whether a user requested a change. The API records the client address in the actor.
+func isUserChange(e v1.JournalEntry) bool {
 	return slices.ContainsFunc(e.Actors, func(a string) bool { return strings.HasPrefix(a, "rest ") || strings.Contains(a, " at ") })
 }
 
-// kindWords are the stored kinds that pages name, the one that says most first.
-func kindWords() [][2]string {
+// kindNames returns pairs of stored object kinds and their display names, most significant first.
+func kindNames() [][2]string {
 	return [][2]string{{"node", "node"}, {"resource-definition", "volume"}, {"snapshot-definition", "snapshot"}, {"resource", "replica"},
 		{"resource-group", "group"}, {"storage-pool", "storage pool"}, {"gateway-target", "export"}, {"transfer", "backup of"}, {"schedule", "schedule"},
 		{"remote", "remote"}, {"token", "token"}, {"external-file", "file"}, {"controller", "settings"}}
 }
 
-// kindWord is how pages name a stored kind.
-func kindWord(kind string) string {
-	for _, k := range kindWords() {
+// kindName returns the display name of a stored object kind.
+func kindName(kind string) string {
+	for _, k := range kindNames() {
 		if k[0] == kind && kind != "transfer" {
 			return k[1]
 		}
@@ -62,9 +62,9 @@ func kindWord(kind string) string {
 	return strings.ReplaceAll(kind, "-", " ")
 }
 
-func change(w *model.World, e v1.JournalEntry) Change {
-	out := Change{Revision: e.Revision, At: e.Time, Verb: "changed", Who: who(e.Actors), Details: e.Changes}
-	kinds := kindWords()
+func newChange(w *model.World, e v1.JournalEntry) Change {
+	out := Change{Revision: e.Revision, At: e.Time, Verb: "changed", Actor: formatActors(e.Actors), Details: e.Changes}
+	kinds := kindNames()
 	best := 2 * len(kinds)
 	for _, c := range e.Changes {
 		verb, rest, _ := strings.Cut(c, " ")
@@ -77,13 +77,13 @@ func change(w *model.World, e v1.JournalEntry) Change {
 		if i < 0 {
 			continue
 		}
-		// A replica that is made or deleted says more than that its volume has changed with it.
-		rank, word := i, verb+"d"
+		// A created or deleted replica is more significant than the accompanying modification of its volume.
+		rank, pastTense := i, verb+"d"
 		if verb == "modify" {
-			rank, word = i+len(kinds), "changed"
+			rank, pastTense = i+len(kinds), "changed"
 		}
 		if rank < best {
-			best, out.Kind, out.What, out.Verb = rank, kinds[i][1], spelt(w, kind, key), word
+			best, out.Kind, out.Object, out.Verb = rank, kinds[i][1], displayName(w, kind, key), pastTense
 		}
 	}
 	out.More = max(0, out.More-1)
@@ -93,14 +93,15 @@ func change(w *model.World, e v1.JournalEntry) Change {
 	return out
 }
 
-// spelt gives a key the spelling of the object, where that still is there.
-func spelt(w *model.World, kind, key string) string {
+// displayName returns the name of the object with a journal key, in its original spelling if the object still
+// exists.
+func displayName(w *model.World, kind, key string) string {
 	parts := strings.Split(key, "/")
 	switch kind {
 	case "controller":
 		return ""
 	case "transfer":
-		return spelt(w, "resource-definition", parts[0])
+		return displayName(w, "resource-definition", parts[0])
 	case "snapshot-definition":
 		if s, ok := w.Snapshots.Get(parts...); ok {
 			return s.Name + " of " + s.Definition
@@ -134,28 +135,28 @@ func spelt(w *model.World, kind, key string) string {
 			return fmt.Sprintf("%s on %s", p.Name, p.Node)
 		}
 	}
-	return gone(kind, strings.ToLower(key))
+	return nameFromKey(kind, strings.ToLower(key))
 }
 
-// gone names an object of which only the key is left.
-func gone(kind, key string) string {
-	owner, own, _ := strings.Cut(key, "/")
+// nameFromKey derives the name of a deleted object from its key.
+func nameFromKey(kind, key string) string {
+	owner, name, _ := strings.Cut(key, "/")
 	switch kind {
 	case "resource":
-		return owner + " on " + own
+		return owner + " on " + name
 	case "snapshot-definition":
-		return own + " of " + owner
+		return name + " of " + owner
 	case "storage-pool":
-		return own + " on " + owner
+		return name + " on " + owner
 	}
 	return strings.ReplaceAll(key, "/", " ")
 }
 
-// who names actors as people know them.
-func who(actors []string) string {
+// formatActors formats the actors of a journal entry for display.
+func formatActors(actors []string) string {
 	var out []string
 	for _, a := range actors {
-		// The port says nothing: each call has its own.
+		// Omit the port, which differs for each request.
 		at := strings.LastIndexByte(a, ' ') + 1
 		if from, err := netip.ParseAddrPort(a[at:]); err == nil {
 			a = strings.TrimPrefix(a[:at]+from.Addr().String(), "rest ")

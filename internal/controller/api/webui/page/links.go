@@ -4,15 +4,15 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// DRBDLink is what one node's DRBD says of its connection to another node.
+// DRBDLink is the state of a DRBD connection as one node reports it.
 type DRBDLink struct {
 	Node, Peer, State string
-	// Replication is that of the first volume, OutOfSyncKiB that of all.
+	// Replication is the replication state of the first volume. OutOfSyncKiB is the total for all volumes.
 	Replication  string
 	OutOfSyncKiB int64
 }
 
-// drbdLinks lists the connections as DRBD names their states.
+// drbdLinks returns the connections of a volume with DRBD's own state names.
 func drbdLinks(w *model.World, volume string) []DRBDLink {
 	var out []DRBDLink
 	for st := range w.ResourceStatus.Under(volume) {

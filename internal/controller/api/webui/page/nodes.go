@@ -17,24 +17,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Nodes is the list of nodes.
+// Nodes is the page that lists the nodes.
 type Nodes struct {
 	Filter Filter
 	Rows   []NodeRow
 	Total  int
 	Found  int
-	Pages  Pages
+	Pages  Pagination
 }
 
-// NodeRow is one node of the list.
+// NodeRow is a row of the node list.
 type NodeRow struct {
 	Name, Address string
 	Label         Label
 	Since         time.Time
 	Replicas      int
-	// Pools are its storage pools, the fullest first.
+	// Pools are the node's storage pools, fullest first.
 	Pools []PoolRow
-	// Risk says what would follow if it failed now.
+	// Risk is the impact if the node failed now.
 	Risk Label
 }
 
@@ -43,25 +43,28 @@ type PoolRow struct {
 	Node, Name, Kind           string
 	Known                      bool
 	UsedKiB, TotalKiB, FreeKiB int64
-	PromisedKiB                int64
+	ReservedKiB                int64
 	Percent, MetaPercent       float64
 	Tone                       Tone
 	Thin, Snapshots            bool
 	Replicas                   int
 	Backing, Problem, Fix      string
-	// Old tells that the node is away: the figures are from its last report.
-	Old bool
-	// FullInDays is when the pool will be full at the pace of the last weeks; 0 for not soon.
+	// Stale means that the node is offline and the values are from its last report.
+	Stale bool
+	// FullInDays is the number of days until the pool is full at the growth rate of recent weeks, or 0 if
+	// that is not soon.
 	FullInDays int
 }
 
-// ShowNodes makes the list; nodes that need somebody come first.
+// ShowNodes builds the node list. Nodes that need attention come first.
 func ShowNodes(f Facts, filter Filter) Nodes {
 	out := Nodes{Filter: filter, Total: f.World.Nodes.Len()}
 	var all []NodeRow
 	for n := range f.World.Nodes.All {
 		row := NodeRow{Name: n.Name, Label: nodeLabel(f.World, n), Replicas: f.World.ResourceCount(n.Name)}
-		if filter.Text != "" && !strings.Contains(model.Key(n.Name), model.Key(filter.Text)) || filter.State == "alerts" && severity(row.Label.Tone) > 1 {
+		nameMatches := filter.Text == "" || strings.Contains(model.Key(n.Name), model.Key(filter.Text))
+		stateMatches := filter.State != "alerts" || severity(row.Label.Tone) <= 1
+		if !nameMatches || !stateMatches {
 			continue
 		}
 		if i, ok := n.SatelliteAddress(); ok {
@@ -76,12 +79,12 @@ func ShowNodes(f Facts, filter Filter) Nodes {
 		slices.SortStableFunc(all, func(a, b NodeRow) int { return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone)) })
 	}
 	out.Found = len(all)
-	first, last := out.Pages.cut(filter, len(all))
+	first, last := out.Pages.paginate(filter, len(all))
 	out.Rows = all[first:last]
-	risks := alerts.Risks(f.World, f.Healths)
+	risks := alerts.Risks(f.World, f.VolumeHealth)
 	for i := range out.Rows {
 		out.Rows[i].Pools = poolsOn(f.World, out.Rows[i].Name)
-		out.Rows[i].Risk = risk(risks[model.Key(out.Rows[i].Name)])
+		out.Rows[i].Risk = riskLabel(risks[model.Key(out.Rows[i].Name)])
 	}
 	return out
 }
@@ -89,32 +92,32 @@ func ShowNodes(f Facts, filter Filter) Nodes {
 func nodeLabel(w *model.World, n *model.Node) Label {
 	switch {
 	case n.Deleting != nil:
-		return Label{ToneWorking, "working", "Being deleted"}
+		return Label{ToneWorking, "working", "Deleting"}
 	case n.Evicted:
-		return Label{ToneAttention, "attention", "Given up"}
+		return Label{ToneAttention, "attention", "Evicted"}
 	case !n.Type.HasSatellite():
 		return Label{ToneQuiet, "none", "No satellite"}
 	case w.Online(n.Name) && n.Evacuating:
-		return Label{ToneWorking, "working", "Being evacuated"}
-	case w.Online(n.Name) && maintained(n):
+		return Label{ToneWorking, "working", "Evacuating"}
+	case w.Online(n.Name) && isInMaintenance(n):
 		return Label{ToneQuiet, "none", "In maintenance"}
 	case w.Online(n.Name):
 		return Label{ToneQuiet, "good", "Online"}
 	case alerts.IsNodePending(w, n.Name):
-		return Label{ToneUnknown, "unknown", "Not heard yet"}
+		return Label{ToneUnknown, "unknown", "Connecting"}
 	}
-	return Label{ToneAttention, "attention", "Away"}
+	return Label{ToneAttention, "attention", "Offline"}
 }
 
-// risk says in a few words what is worst if a node fails.
-func risk(x alerts.Risk) Label {
+// riskLabel summarizes the worst consequence of a node failure.
+func riskLabel(x alerts.Risk) Label {
 	switch {
 	case x.NoData > 0:
 		return Label{ToneAttention, "", Count(x.NoData, "volume") + " without data"}
 	case x.NoQuorum > 0:
 		return Label{ToneAttention, "", Count(x.NoQuorum, "volume") + " without quorum"}
 	}
-	return Label{ToneQuiet, "", "nothing stops"}
+	return Label{ToneQuiet, "", "no outage"}
 }
 
 func poolsOn(w *model.World, node string) []PoolRow {
@@ -130,7 +133,7 @@ func poolsOn(w *model.World, node string) []PoolRow {
 
 func poolRow(w *model.World, p *model.Pool) PoolRow {
 	out := PoolRow{Node: p.Node, Name: p.Name, Kind: string(p.Kind), Thin: p.Thin(), Tone: ToneQuiet, Backing: p.Props[model.KeyPoolBacking],
-		PromisedKiB: w.PoolReservation(p.Node, p.Name).ReservedKiB}
+		ReservedKiB: w.PoolReservation(p.Node, p.Name).ReservedKiB}
 	for range w.ResourcesIn(p.Node, p.Name) {
 		out.Replicas++
 	}
@@ -139,10 +142,10 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 		return out
 	}
 	out.Known, out.TotalKiB, out.FreeKiB, out.UsedKiB = true, st.TotalKiB, st.FreeKiB, st.TotalKiB-st.FreeKiB
-	out.Old = !w.Online(p.Node)
+	out.Stale = !w.Online(p.Node)
 	out.Percent, _ = alerts.Fill(&model.PoolStatus{Known: true, TotalKiB: st.TotalKiB, FreeKiB: st.FreeKiB})
-	if ahead, known := space.Forecast(w, p.Node, p.Name); known {
-		out.FullInDays = ahead.FullInDays
+	if forecast, known := space.Forecast(w, p.Node, p.Name); known {
+		out.FullInDays = forecast.FullInDays
 	}
 	if p.Thin() {
 		fill, _ := alerts.Fill(st)
@@ -157,48 +160,48 @@ func poolRow(w *model.World, p *model.Pool) PoolRow {
 // Node is the page of one node.
 type Node struct {
 	NodeRow
-	Type       string
-	Why, Fix   string
-	Evicts     time.Time
-	Host       *model.HostInfo
-	Interfaces []model.NetInterface
-	Active     string
-	Failure    alerts.FailureImpact
-	// Outcome says in a sentence what follows if the node fails.
-	Outcome  Label
-	Lacks    []Lack
-	Settings []Setting
-	Volumes  []VolumeOn
-	More     int
-	Recent   []Change
-	Emptying bool
-	Evicted  bool
-	// Maintained nodes get no new replicas and are not given up.
-	Maintained bool
+	Type               string
+	OfflineReason, Fix string
+	EvictionTime       time.Time
+	Host               *model.HostInfo
+	Interfaces         []model.NetInterface
+	Active             string
+	Failure            alerts.FailureImpact
+	// Outcome describes the impact of the node's failure in one sentence.
+	Outcome     Label
+	Unsupported []UnsupportedFeature
+	Settings    []Setting
+	Volumes     []NodeVolume
+	More        int
+	Recent      []Change
+	Evacuating  bool
+	Evicted     bool
+	// InMaintenance means that the node gets no new replicas and is not evicted.
+	InMaintenance bool
 }
 
-// Lack is a layer or kind of storage that a node does not have.
-type Lack struct{ What, Why string }
+// UnsupportedFeature is a layer or storage provider that a node does not support.
+type UnsupportedFeature struct{ Name, Reason string }
 
-// VolumeOn is a replica on the page of its node.
-type VolumeOn struct {
+// NodeVolume is a replica on the page of its node.
+type NodeVolume struct {
 	Name  string
 	Label Label
 	Pool  string
 	InUse bool
 }
 
-// nodeVolumes is how many volumes the page of a node lists.
-const nodeVolumes = 100
+// maxNodeVolumes is the number of volumes that the page of a node lists.
+const maxNodeVolumes = 100
 
-// ShowNode makes the page of a node; false where there is none of that name.
+// ShowNode builds the page of a node. It returns false if the node does not exist.
 func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	w := f.World
 	n, ok := w.Nodes.Get(name)
 	if !ok {
 		return Node{}, false
 	}
-	out := Node{Type: strings.ToLower(string(n.Type)), Interfaces: n.Interfaces, Active: n.Active, Emptying: n.Evacuating, Evicted: n.Evicted, Maintained: maintained(n)}
+	out := Node{Type: strings.ToLower(string(n.Type)), Interfaces: n.Interfaces, Active: n.Active, Evacuating: n.Evacuating, Evicted: n.Evicted, InMaintenance: isInMaintenance(n)}
 	out.Name, out.Label, out.Replicas, out.Pools = n.Name, nodeLabel(w, n), w.ResourceCount(n.Name), poolsOn(w, n.Name)
 	if i, ok := n.SatelliteAddress(); ok {
 		out.Address = i.Address
@@ -206,53 +209,53 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	if st, ok := w.NodeStatus.Get(n.Name); ok {
 		out.Host = st.Host
 		if st.State != model.ConnOnline {
-			out.Since, out.Why, out.Fix = st.Since, describe.Capitalize(describe.OfflineReason(w, n.Name)), describe.OfflineCorrection(w, n.Name)
+			out.Since, out.OfflineReason, out.Fix = st.Since, describe.Capitalize(describe.OfflineReason(w, n.Name)), describe.OfflineCorrection(w, n.Name)
 		}
 		if st.Host != nil {
-			for _, what := range slices.Sorted(maps.Keys(st.Host.UnsupportedReasons)) {
-				out.Lacks = append(out.Lacks, Lack{what, st.Host.UnsupportedReasons[what]})
+			for _, feature := range slices.Sorted(maps.Keys(st.Host.UnsupportedReasons)) {
+				out.Unsupported = append(out.Unsupported, UnsupportedFeature{feature, st.Host.UnsupportedReasons[feature]})
 			}
 		}
 	}
-	out.Evicts, _ = replica.EvictionTime(w, n)
+	out.EvictionTime, _ = replica.EvictionTime(w, n)
 	out.Failure = alerts.ImpactOfFailure(w, n.Name)
-	out.Outcome = outcome(out.Failure, out.Replicas, out.Why != "")
+	out.Outcome = failureOutcome(out.Failure, out.Replicas, out.OfflineReason != "")
 	out.Settings = visibleSettings(prop.Node, n.Props)
-	out.volumes(f)
-	out.Recent = recent(w, about(journal, model.Key(n.Name)), overviewRecent)
+	out.addVolumes(f)
+	out.Recent = recentChanges(w, entriesFor(journal, model.Key(n.Name)), overviewRecent)
 	return out, true
 }
 
-func (n *Node) volumes(f Facts) {
+func (n *Node) addVolumes(f Facts) {
 	w := f.World
 	for r := range w.ResourcesOn(n.Name) {
 		d, ok := w.Definitions.Get(r.Definition)
 		if !ok {
 			continue
 		}
-		one := replicaState(w, r, f.health(d))
-		n.Volumes = append(n.Volumes, VolumeOn{Name: d.Name, Label: one.Label, Pool: one.Pool, InUse: one.InUse})
+		state := replicaState(w, r, f.health(d))
+		n.Volumes = append(n.Volumes, NodeVolume{Name: d.Name, Label: state.Label, Pool: state.Pool, InUse: state.InUse})
 	}
-	slices.SortStableFunc(n.Volumes, func(a, b VolumeOn) int { return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone)) })
-	n.More = max(0, len(n.Volumes)-nodeVolumes)
+	slices.SortStableFunc(n.Volumes, func(a, b NodeVolume) int { return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone)) })
+	n.More = max(0, len(n.Volumes)-maxNodeVolumes)
 	n.Volumes = n.Volumes[:len(n.Volumes)-n.More]
 }
 
-// outcome says what follows if a node fails, or stays away.
-func outcome(x alerts.FailureImpact, replicas int, away bool) Label {
+// failureOutcome describes what happens if a node fails or remains offline.
+func failureOutcome(x alerts.FailureImpact, replicas int, offline bool) Label {
 	until := " until it returns."
-	if away {
+	if offline {
 		until = "."
 	}
 	switch {
 	case replicas == 0:
-		return Label{ToneQuiet, "good", "Nothing is stored here."}
+		return Label{ToneQuiet, "good", "This node stores no data."}
 	case len(x.NoData) > 0:
-		return Label{ToneAttention, "attention", Count(len(x.NoData), "volume") + " would have no data" + until}
+		return Label{ToneAttention, "attention", Count(len(x.NoData), "volume") + " would be unavailable" + until}
 	case len(x.NoQuorum) > 0:
-		return Label{ToneAttention, "attention", Count(len(x.NoQuorum), "volume") + " could not be written to" + until}
+		return Label{ToneAttention, "attention", Count(len(x.NoQuorum), "volume") + " would not be writable" + until}
 	case len(x.InUse) > 0:
-		return Label{ToneQuiet, "good", fmt.Sprintf("All data stays in reach; what uses %s here would have to be started elsewhere.", Count(len(x.InUse), "volume"))}
+		return Label{ToneQuiet, "good", fmt.Sprintf("All data remains accessible, but the applications that use %s on this node would have to be started on another node.", Count(len(x.InUse), "volume"))}
 	}
-	return Label{ToneQuiet, "good", "All data stays in reach."}
+	return Label{ToneQuiet, "good", "All data remains accessible."}
 }

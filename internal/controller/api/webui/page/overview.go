@@ -11,127 +11,128 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Rows that the overview shows of what may be long.
+// Row limits of the overview.
 const (
-	overviewNeeds  = 12
+	overviewAlerts = 12
 	overviewSyncs  = 8
 	overviewRecent = 10
 )
 
-// Overview answers whether the data is safe and what needs somebody.
+// Overview is the start page. It shows the health of the cluster and the active alerts.
 type Overview struct {
-	// Headline is the answer in one sentence, Rest says what follows from it.
-	Headline  Label
-	Rest      string
-	Needs     []NeedRow
-	MoreNeeds int
-	Syncs     []Sync
-	MoreSyncs int
-	// Running are the backups and restores that are under way.
+	// Headline states the health in one sentence, and Summary adds details.
+	Headline   Label
+	Summary    string
+	Alerts     []AlertRow
+	MoreAlerts int
+	Syncs      []Sync
+	MoreSyncs  int
+	// Running are the backups and restores in progress.
 	Running  []TransferRow
 	Capacity []Capacity
 	Recent   []Change
-	// Steps lead an empty cluster to its first volume; empty once there is one.
+	// Steps guide the user of an empty cluster to the first volume. They are omitted once a volume exists.
 	Steps []Step
 }
 
-// NeedRow is one thing that needs somebody.
-type NeedRow struct {
+// AlertRow is an alert prepared for display.
+type AlertRow struct {
 	v1.Alert
 	Label Label
-	// Subject is what it is about.
+	// Subject links to the affected object.
 	Subject Link
-	// Action leads to where it can be mended.
+	// Action links to the page on which the problem can be fixed.
 	Action Link
-	// Since is the zero time where it is not known.
+	// Since is the zero time if the start of the alert is unknown.
 	Since time.Time
 }
 
-// ShowOverview makes the overview; journal is the newest first.
+// ShowOverview builds the overview. The journal must be ordered newest first.
 func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
-	out := Overview{Running: transfers(f, ""), Capacity: capacity(f.World), Recent: recent(f.World, journal, overviewRecent)}
-	out.Headline, out.Rest = headline(f)
-	for _, n := range f.Status.Alerts[:min(overviewNeeds, len(f.Status.Alerts))] {
-		out.Needs = append(out.Needs, needRow(n))
+	out := Overview{Running: activeTransfers(f, ""), Capacity: capacity(f.World), Recent: recentChanges(f.World, journal, overviewRecent)}
+	out.Headline, out.Summary = headline(f)
+	for _, alert := range f.Status.Alerts[:min(overviewAlerts, len(f.Status.Alerts))] {
+		out.Alerts = append(out.Alerts, alertRow(alert))
 	}
-	out.MoreNeeds = len(f.Status.Alerts) - len(out.Needs)
+	out.MoreAlerts = len(f.Status.Alerts) - len(out.Alerts)
 	out.Syncs = f.Syncs
 	if k := len(out.Syncs); k > overviewSyncs {
 		out.Syncs, out.MoreSyncs = out.Syncs[:overviewSyncs], k-overviewSyncs
 	}
 	out.Running = out.Running[:min(len(out.Running), overviewSyncs)]
 	if f.World.Definitions.Len() == 0 {
-		out.Steps = steps(f)
+		out.Steps = setupSteps(f)
 	}
 	return out
 }
 
-func needRow(n v1.Alert) NeedRow {
-	row := NeedRow{Alert: n, Label: needLabel(n)}
-	if n.Since > 0 {
-		row.Since = time.UnixMilli(n.Since)
+func alertRow(alert v1.Alert) AlertRow {
+	row := AlertRow{Alert: alert, Label: alertLabel(alert)}
+	if alert.Since > 0 {
+		row.Since = time.UnixMilli(alert.Since)
 	}
 	switch {
-	case n.Resource != "":
-		row.Subject = Link{n.Resource, "/volumes/" + url.PathEscape(n.Resource)}
-	case n.Count > 1:
-		row.Subject = Link{Count(n.Count, "volume"), "/volumes?state=alerts"}
+	case alert.Resource != "":
+		row.Subject = Link{alert.Resource, "/volumes/" + url.PathEscape(alert.Resource)}
+	case alert.Count > 1:
+		row.Subject = Link{Count(alert.Count, "volume"), "/volumes?state=alerts"}
 	}
-	row.Action = remedy(n, row.Subject)
+	row.Action = alertAction(alert, row.Subject)
 	return row
 }
 
-// backupCommand begins the command of a need that a new backup mends.
+// backupCommand is the prefix of the command of an alert that a new backup resolves.
 const backupCommand = "linstor backup create "
 
-// remedy leads to where a need can be seen to.
-func remedy(n v1.Alert, subject Link) Link {
+// alertAction returns the link to the page on which an alert can be resolved.
+func alertAction(alert v1.Alert, subject Link) Link {
 	switch {
-	case n.Kind == v1.AlertSplit:
-		return Link{"See the diagnosis", subject.Href}
-	case n.Kind == v1.AlertLocked:
-		return Link{"Enter the passphrase", "/settings"}
-	case strings.HasPrefix(n.Command, backupCommand) && n.Resource != "":
-		remote, _, _ := strings.Cut(strings.TrimPrefix(n.Command, backupCommand), " ")
-		return Link{"Repeat the backup", "/do/back-up?" + url.Values{"volume": {n.Resource}, "remote": {remote}}.Encode()}
-	case n.Kind == v1.AlertBackup && n.Node == "":
-		return Link{"See the backups", "/protection?q=" + url.QueryEscape(n.Resource)}
-	case n.ResourceGroup != "":
-		return Link{"Place them", "/do/adjust?group=" + url.QueryEscape(n.ResourceGroup)}
-	case n.StoragePool != "":
-		return Link{"See the pool", "/storage?q=" + url.QueryEscape(n.StoragePool)}
+	case alert.Kind == v1.AlertSplit:
+		return Link{"View diagnosis", subject.Href}
+	case alert.Kind == v1.AlertLocked:
+		return Link{"Enter passphrase", "/settings"}
+	case strings.HasPrefix(alert.Command, backupCommand) && alert.Resource != "":
+		remote, _, _ := strings.Cut(strings.TrimPrefix(alert.Command, backupCommand), " ")
+		return Link{"Retry backup", "/do/back-up?" + url.Values{"volume": {alert.Resource}, "remote": {remote}}.Encode()}
+	case alert.Kind == v1.AlertBackup && alert.Node == "":
+		return Link{"View backups", "/protection?q=" + url.QueryEscape(alert.Resource)}
+	case alert.ResourceGroup != "":
+		return Link{"Place replicas", "/do/adjust?group=" + url.QueryEscape(alert.ResourceGroup)}
+	case alert.StoragePool != "":
+		return Link{"View pool", "/storage?q=" + url.QueryEscape(alert.StoragePool)}
 	case subject.Href != "":
-		return Link{"See what is wrong", subject.Href}
-	case n.Node != "":
-		return Link{"See the node", "/nodes/" + url.PathEscape(n.Node)}
+		return Link{"View details", subject.Href}
+	case alert.Node != "":
+		return Link{"View node", "/nodes/" + url.PathEscape(alert.Node)}
 	}
 	return Link{}
 }
 
-func needLabel(n v1.Alert) Label {
-	words := map[string]string{v1.AlertSplit: "Disconnected", v1.AlertUnreachable: "No access",
-		v1.AlertSuspended: "Writes held", v1.AlertLocked: "Locked", v1.AlertSafeMode: "No orders", v1.AlertUnauthenticated: "Unguarded",
-		v1.AlertNode: "Node away", v1.AlertFailed: "Failed", v1.AlertPool: "Pool", v1.AlertSpace: "Nearly full",
-		v1.AlertRedundancy: "Copy missing", v1.AlertBackup: "No backup", v1.AlertController: "Controller",
+func alertLabel(alert v1.Alert) Label {
+	texts := map[string]string{v1.AlertSplit: "Disconnected", v1.AlertUnreachable: "Unavailable",
+		v1.AlertSuspended: "I/O suspended", v1.AlertLocked: "Locked", v1.AlertSafeMode: "Safe mode", v1.AlertUnauthenticated: "No authentication",
+		v1.AlertNode: "Node offline", v1.AlertFailed: "Failed", v1.AlertPool: "Pool", v1.AlertSpace: "Nearly full",
+		v1.AlertRedundancy: "Degraded", v1.AlertBackup: "No backup", v1.AlertController: "Controller",
 		v1.AlertUnknown: "Unknown", v1.AlertService: "Service", v1.AlertConfig: "Configuration",
 		v1.AlertUnreplicated: "Not replicated"}
-	if n.Severity == v1.AlertCritical {
-		return Label{ToneBad, "bad", words[n.Kind]}
+	if alert.Severity == v1.AlertCritical {
+		return Label{ToneBad, "bad", texts[alert.Kind]}
 	}
-	return Label{ToneAttention, "attention", words[n.Kind]}
+	return Label{ToneAttention, "attention", texts[alert.Kind]}
 }
 
-// Capacity is the space of all storage pools of one name.
+// Capacity is the combined space of all storage pools with the same name.
 type Capacity struct {
 	Name  string
 	Nodes int
-	// Sizes are in KiB. Promised is what volumes may grow to.
-	UsedKiB, TotalKiB, PromisedKiB int64
+	// Sizes are in KiB. ReservedKiB is the size to which the volumes may grow.
+	UsedKiB, TotalKiB, ReservedKiB int64
 	Percent                        float64
 	Tone                           Tone
-	// FullInDays is when the first of them will be full at the pace of the last weeks, 0 for not soon.
+	// FullInDays is the number of days until the first of the pools is full at the growth rate of recent
+	// weeks, or 0 if that is not soon.
 	FullInDays int
-	// Fullest is the node whose pool is fullest, where that is much more than the average.
+	// Fullest is the node with the fullest pool, if its usage is well above the average.
 	Fullest        string
 	FullestPercent float64
 }
@@ -141,7 +142,9 @@ func capacity(w *model.World) []Capacity {
 	shared := map[string]bool{}
 	for p := range w.Pools.All {
 		st, ok := w.PoolStatus.Get(p.Node, p.Name)
-		if p.Diskless() || !ok || !st.Known || st.TotalKiB <= 0 || p.SharedSpace != "" && shared[p.SharedSpace] {
+		hasCapacity := ok && st.Known && st.TotalKiB > 0
+		alreadyCounted := p.SharedSpace != "" && shared[p.SharedSpace]
+		if p.Diskless() || !hasCapacity || alreadyCounted {
 			continue
 		}
 		shared[p.SharedSpace] = true
@@ -153,10 +156,12 @@ func capacity(w *model.World) []Capacity {
 		}
 		used := st.TotalKiB - st.FreeKiB
 		c.Nodes, c.UsedKiB, c.TotalKiB = c.Nodes+1, c.UsedKiB+used, c.TotalKiB+st.TotalKiB
-		if ahead, known := space.Forecast(w, p.Node, p.Name); known && ahead.FullInDays > 0 && (c.FullInDays == 0 || ahead.FullInDays < c.FullInDays) {
-			c.FullInDays = ahead.FullInDays
+		forecast, known := space.Forecast(w, p.Node, p.Name)
+		fillsUp := known && forecast.FullInDays > 0
+		if fillsUp && (c.FullInDays == 0 || forecast.FullInDays < c.FullInDays) {
+			c.FullInDays = forecast.FullInDays
 		}
-		c.PromisedKiB += w.PoolReservation(p.Node, p.Name).ReservedKiB
+		c.ReservedKiB += w.PoolReservation(p.Node, p.Name).ReservedKiB
 		if full := 100 * float64(used) / float64(st.TotalKiB); full >= c.FullestPercent {
 			c.Fullest, c.FullestPercent = p.Node, full
 		}
@@ -174,39 +179,39 @@ func capacity(w *model.World) []Capacity {
 	return out
 }
 
-// Step is one step of an empty cluster towards its first volume.
+// Step is a setup step for an empty cluster.
 type Step struct {
 	Done                 bool
 	Title, Text, Command string
 	Action               Link
 }
 
-func steps(f Facts) []Step {
+func setupSteps(f Facts) []Step {
 	pools := false
 	for p := range f.World.Pools.All {
 		pools = pools || !p.Diskless()
 	}
 	return []Step{
-		{Done: f.Status.Nodes.Online > 0, Title: "Add a node", Text: "Install the satellite on a host that has disks, and tell the controller its address.",
-			Command: "linstor node create NAME ADDRESS", Action: Link{"Add a node", "/do/add-node"}},
-		{Done: pools, Title: "Give it storage", Text: "Make a storage pool from a free disk. For a volume group or zpool that exists, use 'linstor storage-pool create'.",
-			Command: "linstor physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin NAME /dev/DISK", Action: Link{"Use a free disk", "/storage/disks"}},
-		firstVolume(f.World),
+		{Done: f.Status.Nodes.Online > 0, Title: "Add a node", Text: "Install the satellite on a host with disks, and register its address with the controller.",
+			Command: "linstor node create NAME ADDRESS", Action: Link{"Add node", "/do/add-node"}},
+		{Done: pools, Title: "Add storage", Text: "Create a storage pool from an unused disk. For an existing volume group or zpool, use 'linstor storage-pool create'.",
+			Command: "linstor physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin NAME /dev/DISK", Action: Link{"Add storage", "/storage/disks"}},
+		firstVolumeStep(f.World),
 	}
 }
 
-// firstVolume is the last step. The default group asks for two copies, for which one node with
-// storage is not enough: there a group with one copy comes first.
-func firstVolume(w *model.World) Step {
-	out := Step{Title: "Make the first volume", Text: "A resource group says how many copies there shall be; volumes are spawned from it.",
+// firstVolumeStep returns the last setup step. The default group requires two replicas, so if only one node
+// has storage, a group with one replica must be created first.
+func firstVolumeStep(w *model.World) Step {
+	out := Step{Title: "Create the first volume", Text: "Volumes are spawned from a resource group, which determines their number of replicas.",
 		Command: "linstor resource-group spawn-resources GROUP VOLUME SIZE", Action: Link{"New volume", "/do/spawn"}}
-	with := map[string]bool{}
+	storageNodes := map[string]bool{}
 	for p := range w.Pools.All {
 		if !p.Diskless() {
-			with[model.Key(p.Node)] = true
+			storageNodes[model.Key(p.Node)] = true
 		}
 	}
-	if len(with) != 1 {
+	if len(storageNodes) != 1 {
 		return out
 	}
 	for g := range w.Groups.All {
@@ -215,7 +220,7 @@ func firstVolume(w *model.World) Step {
 			return out
 		}
 	}
-	out.Text = "With storage on one node only, a volume has one copy: make a resource group that says so, and the volume from it."
-	out.Command, out.Action = "linstor resource-group create single --place-count 1", Link{"New group with one copy", "/do/add-group?name=single&copies=1"}
+	out.Text = "With storage on only one node, a volume can have only one replica. Create a resource group with one replica, and then create the volume from it."
+	out.Command, out.Action = "linstor resource-group create single --place-count 1", Link{"New group with one replica", "/do/add-group?name=single&replicas=1"}
 	return out
 }

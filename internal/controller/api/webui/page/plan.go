@@ -3,18 +3,16 @@ package page
 import (
 	"cmp"
 	"slices"
-	"strconv"
-	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 )
 
-// Join makes one plan out of those of two calls.
-func Join(a, b v1.Plan) v1.Plan {
+// MergePlans combines the plans of two calls.
+func MergePlans(a, b v1.Plan) v1.Plan {
 	out := v1.Plan{Messages: slices.Concat(a.Messages, b.Messages), Changes: slices.Concat(a.Changes, b.Changes),
 		Redundancy: slices.Concat(a.Redundancy, b.Redundancy), Placement: a.Placement, Nodes: slices.Clone(a.Nodes)}
 	if len(a.Placement) == 0 {
-		// The verdicts of several placements would look like contradictions.
+		// Show only one placement, because the decisions of several placements would appear contradictory.
 		out.Placement = b.Placement
 	}
 	for _, n := range b.Nodes {
@@ -28,20 +26,21 @@ func Join(a, b v1.Plan) v1.Plan {
 	return out
 }
 
-// planRows is how many copies and changes a plan shows before it folds the rest away.
+// planRows is the number of redundancy changes and of object changes that a plan shows before it collapses
+// the rest.
 const planRows = 20
 
-// Plan is a plan of the API in the words of the pages, with what is to be feared first.
+// Plan is an API plan prepared for display, with warnings and destructive changes first.
 type Plan struct {
 	v1.Plan
-	// Warnings are the messages that must be read; the other messages repeat the changes.
+	// Warnings are the messages that are always shown. The other messages only repeat the changes.
 	Warnings []v1.ApiCallRc
-	// MoreRedundancy and MoreChanges are folded away.
+	// MoreRedundancy and MoreChanges are shown collapsed.
 	MoreRedundancy []v1.RedundancyChange
 	MoreChanges    []v1.PlanChange
 }
 
-// ShowPlan makes what a page shows of a plan.
+// ShowPlan prepares a plan for display.
 func ShowPlan(p v1.Plan) *Plan {
 	out := &Plan{Plan: p}
 	out.Messages, out.Redundancy, out.Changes = nil, slices.Clone(p.Redundancy), slices.Clone(p.Changes)
@@ -53,36 +52,25 @@ func ShowPlan(p v1.Plan) *Plan {
 		}
 	}
 	warned := 0
-	for i, r := range out.Redundancy {
-		out.Redundancy[i].Before, out.Redundancy[i].After = asCopies(r.Before), asCopies(r.After)
+	for _, r := range out.Redundancy {
 		if r.Warning != "" {
 			warned++
 		}
 	}
 	for i, c := range out.Changes {
-		out.Changes[i].Object = kindWord(c.Object)
+		out.Changes[i].Object = kindName(c.Object)
 	}
-	slices.SortStableFunc(out.Redundancy, func(a, b v1.RedundancyChange) int { return first(a.Warning != "", b.Warning != "") })
+	slices.SortStableFunc(out.Redundancy, func(a, b v1.RedundancyChange) int { return trueFirst(a.Warning != "", b.Warning != "") })
 	slices.SortStableFunc(out.Changes, func(a, b v1.PlanChange) int {
-		return first(a.Action == v1.PlanActionDestroy, b.Action == v1.PlanActionDestroy)
+		return trueFirst(a.Action == v1.PlanActionDestroy, b.Action == v1.PlanActionDestroy)
 	})
-	out.Redundancy, out.MoreRedundancy = divide(out.Redundancy, max(planRows, warned))
-	out.Changes, out.MoreChanges = divide(out.Changes, planRows)
+	out.Redundancy, out.MoreRedundancy = splitAt(out.Redundancy, max(planRows, warned))
+	out.Changes, out.MoreChanges = splitAt(out.Changes, planRows)
 	return out
 }
 
-// asCopies rewords the API's "2 diskful, 1 diskless".
-func asCopies(text string) string {
-	number, rest, ok := strings.Cut(text, " diskful")
-	n, err := strconv.Atoi(number)
-	if !ok || err != nil {
-		return text
-	}
-	return Copies(n) + strings.Replace(rest, "diskless", "without disk", 1)
-}
-
-// first orders true before false.
-func first(a, b bool) int {
+// trueFirst is a comparison function that orders true before false.
+func trueFirst(a, b bool) int {
 	rank := func(x bool) int {
 		if x {
 			return 0
@@ -92,7 +80,7 @@ func first(a, b bool) int {
 	return cmp.Compare(rank(a), rank(b))
 }
 
-func divide[T any](list []T, at int) (shown, folded []T) {
+func splitAt[T any](list []T, at int) (shown, collapsed []T) {
 	at = min(at, len(list))
 	return list[:at], list[at:]
 }

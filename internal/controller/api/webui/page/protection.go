@@ -12,60 +12,60 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Protection is the page that answers what would be lost if a volume died now.
+// Protection is the page that shows the backups and snapshots of all volumes.
 type Protection struct {
 	Headline Label
 	Filter   Filter
 	Rows     []ProtectedRow
 	Total    int
 	Found    int
-	Pages    Pages
-	// Running are the backups and restores that are under way.
+	Pages    Pagination
+	// Running are the backups and restores in progress.
 	Running   []TransferRow
 	Schedules []ScheduleRow
 	Remotes   []RemoteRow
 }
 
-// ProtectedRow is a volume with what there is of it beside its copies. Times are zero where there
-// is nothing.
+// ProtectedRow summarizes the snapshots and backups of a volume. A time is zero if there is no such event.
 type ProtectedRow struct {
 	Name      string
 	Snapshots int
 	Newest    time.Time
-	// Backup is when the newest good backup was begun, Remote where it is.
+	// Backup is the start time of the newest valid backup, and Remote is where it is stored.
 	Backup time.Time
 	Remote string
-	// InBucket tells that this cluster can restore and verify that backup.
+	// InBucket means that the backup is in an S3 bucket, so this cluster can restore and verify it.
 	InBucket bool
-	// Proven is when a backup was last read back or restored on trial.
-	Proven time.Time
-	// Next is when a schedule makes the next one.
+	// Verified is the time of the last verification or restore test.
+	Verified time.Time
+	// Next is the time of the next scheduled backup.
 	Next time.Time
-	// Problem is why the last backup has failed.
+	// Problem is the reason why the last backup failed.
 	Problem string
 	Tone    Tone
 }
 
-// TransferRow is a backup or restore under way.
+// TransferRow is a backup or restore in progress.
 type TransferRow struct {
-	Volume, What, Remote, Node string
-	Since                      time.Time
-	// Progress is nil until data moves; Left is zero where it is not known.
+	Volume, Operation, Remote, Node string
+	Since                           time.Time
+	// Progress is nil until data is being transferred. Remaining is zero if it is unknown.
 	Progress  *v1.BackupProgress
-	Left      time.Duration
+	Remaining time.Duration
 	Abortable bool
 }
 
-// ScheduleRow is a schedule of backups.
-type ScheduleRow struct{ Name, Full, Incremental, Keeps string }
+// ScheduleRow is a backup schedule.
+type ScheduleRow struct{ Name, Full, Incremental, Retention string }
 
-// RemoteRow is a place outside of the cluster.
+// RemoteRow is a backup destination outside the cluster.
 type RemoteRow struct{ Name, Kind, Address string }
 
-// ShowProtection lists the volumes, those first that have least; planned is what schedules will do.
+// ShowProtection builds the protection page, with the least protected volumes first. planned lists the
+// upcoming scheduled backups.
 func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protection {
 	w := f.World
-	out := Protection{Filter: filter, Running: transfers(f, filter.Text)}
+	out := Protection{Filter: filter, Running: activeTransfers(f, filter.Text)}
 	next := map[string]time.Time{}
 	for _, p := range planned {
 		if at := time.UnixMilli(p.NextExecTime); p.NextExecTime > 0 && (next[model.Key(p.RscName)].IsZero() || at.Before(next[model.Key(p.RscName)])) {
@@ -73,11 +73,11 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 		}
 	}
 	all := make([]ProtectedRow, 0, w.Definitions.Len())
-	bare, failed := 0, 0
+	unprotected, failed := 0, 0
 	for d := range w.Definitions.All {
 		row := protectedRow(w, d, next[model.Key(d.Name)])
 		if row.Backup.IsZero() {
-			bare++
+			unprotected++
 		}
 		if row.Problem != "" {
 			failed++
@@ -90,11 +90,11 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	slices.SortStableFunc(all, func(a, b ProtectedRow) int {
 		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), a.Backup.Compare(b.Backup), strings.Compare(a.Name, b.Name))
 	})
-	first, last := out.Pages.cut(filter, len(all))
+	first, last := out.Pages.paginate(filter, len(all))
 	out.Rows = all[first:last]
-	out.Headline = protectionHeadline(out.Total, bare, failed)
+	out.Headline = protectionHeadline(out.Total, unprotected, failed)
 	for s := range w.Schedules.All {
-		out.Schedules = append(out.Schedules, ScheduleRow{Name: s.Name, Full: s.FullCron, Incremental: s.IncCron, Keeps: keeps(s)})
+		out.Schedules = append(out.Schedules, ScheduleRow{Name: s.Name, Full: s.FullCron, Incremental: s.IncCron, Retention: describeRetention(s)})
 	}
 	for r := range w.Remotes.All {
 		row := RemoteRow{Name: r.Name, Kind: map[model.RemoteKind]string{model.RemoteS3: "S3 bucket", model.RemoteLinstor: "another cluster", model.RemoteEBS: "EBS"}[r.Kind], Address: r.Endpoint}
@@ -106,41 +106,42 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	return out
 }
 
-// mostTransfers is how many transfers a page lists.
-const mostTransfers = 50
+// maxTransfers is the number of transfers that a page lists.
+const maxTransfers = 50
 
-// transfers are the oldest backups and restores under way of the volumes that have a text in their name.
-func transfers(f Facts, text string) []TransferRow {
+// activeTransfers returns the oldest running transfers of the volumes whose names contain text.
+func activeTransfers(f Facts, text string) []TransferRow {
 	var out []TransferRow
 	for t := range f.World.Transfers.All {
 		if !t.Active() || !strings.Contains(model.Key(t.Definition), model.Key(text)) {
 			continue
 		}
-		row := TransferRow{Volume: t.Definition, What: transferWords(t), Remote: t.Remote, Node: t.Node, Since: t.Requested,
+		row := TransferRow{Volume: t.Definition, Operation: describeTransfer(t), Remote: t.Remote, Node: t.Node, Since: t.Requested,
 			Abortable: t.Remote != "" && t.Kind != model.TransferDelete && t.Phase != model.TransferCleaning}
 		if p, ok := f.Progress[t.ID]; ok && t.Phase == model.TransferRunning {
-			row.Progress, row.Left = &p, time.Duration(p.RemainingMS)*time.Millisecond
+			row.Progress, row.Remaining = &p, time.Duration(p.RemainingMS)*time.Millisecond
 		}
 		out = append(out, row)
 	}
 	slices.SortStableFunc(out, func(a, b TransferRow) int { return a.Since.Compare(b.Since) })
-	return out[:min(len(out), mostTransfers)]
+	return out[:min(len(out), maxTransfers)]
 }
 
 func protectedRow(w *model.World, d *model.Definition, next time.Time) ProtectedRow {
 	row := ProtectedRow{Name: d.Name, Next: next, Tone: ToneQuiet}
 	for s := range w.Snapshots.Under(d.Name) {
-		if made := snapshotOf(s).Made; !made.IsZero() {
+		if created := snapshotOf(s).Created; !created.IsZero() {
 			row.Snapshots++
-			if made.After(row.Newest) {
-				row.Newest = made
+			if created.After(row.Newest) {
+				row.Newest = created
 			}
 		}
 	}
 	var failed, succeeded time.Time
 	for t := range w.Transfers.Under(d.Name) {
+		irrelevant := t.Kind == model.TransferRestore || t.Kind == model.TransferDelete
 		switch {
-		case t.Active() || t.Aborted || t.Kind == model.TransferRestore || t.Kind == model.TransferDelete:
+		case t.Active() || t.Aborted || irrelevant:
 		case t.Problem != "":
 			if t.Requested.After(failed) {
 				failed, row.Problem = t.Requested, t.Problem
@@ -152,8 +153,8 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 			if t.DataTime().After(row.Backup) {
 				row.Backup, row.Remote, row.InBucket = t.DataTime(), t.Remote, t.To == nil
 			}
-		case t.Requested.After(row.Proven):
-			row.Proven = t.Requested
+		case t.Requested.After(row.Verified):
+			row.Verified = t.Requested
 		}
 	}
 	if failed.Before(succeeded) {
@@ -175,32 +176,32 @@ func protectedRow(w *model.World, d *model.Definition, next time.Time) Protected
 	return row
 }
 
-func protectionHeadline(total, bare, failed int) Label {
+func protectionHeadline(total, unprotected, failed int) Label {
 	switch {
 	case total == 0:
 		return Label{ToneQuiet, "none", "There are no volumes yet."}
 	case failed > 0:
-		return Label{ToneBad, "bad", fmt.Sprintf("The last backup of %s has failed.", Count(failed, "volume"))}
-	case bare == total:
-		return Label{ToneUnknown, "unknown", "No volume has a backup. Copies do not help against deletions and mistakes."}
-	case bare > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.", Number(bare), Count(total, "volume"))}
+		return Label{ToneBad, "bad", fmt.Sprintf("The last backup of %s failed.", Count(failed, "volume"))}
+	case unprotected == total:
+		return Label{ToneUnknown, "unknown", "No volume has a backup. Replicas do not protect against deletion or user error."}
+	case unprotected > 0:
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.", Number(unprotected), Count(total, "volume"))}
 	}
 	return Label{ToneQuiet, "good", "All volumes are backed up."}
 }
 
-func transferWords(t *model.Transfer) string {
-	what := map[model.TransferKind]string{model.TransferBackup: "backup", model.TransferRestore: "restore", model.TransferVerify: "check", model.TransferRestoreTest: "restore on trial", model.TransferDelete: "deletion"}[t.Kind]
+func describeTransfer(t *model.Transfer) string {
+	operation := map[model.TransferKind]string{model.TransferBackup: "backup", model.TransferRestore: "restore", model.TransferVerify: "verification", model.TransferRestoreTest: "restore test", model.TransferDelete: "deletion"}[t.Kind]
 	if t.Phase == model.TransferQueued || t.Phase == model.TransferPreparing {
-		return what + ", waits"
+		return operation + ", queued"
 	}
 	if t.Phase == model.TransferCleaning {
-		return what + ", cleaning up"
+		return operation + ", cleaning up"
 	}
-	return what
+	return operation
 }
 
-func keeps(s *model.Schedule) string {
+func describeRetention(s *model.Schedule) string {
 	var out []string
 	if s.KeepRemote != nil {
 		out = append(out, Count(int(*s.KeepRemote), "full backup"))
@@ -214,5 +215,5 @@ func keeps(s *model.Schedule) string {
 	return And(out)
 }
 
-// toProtection leads back to the list.
+// toProtection returns the link to the protection page.
 func toProtection(url.Values) Link { return Link{"Protection", "/protection"} }

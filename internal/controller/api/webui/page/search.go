@@ -8,93 +8,93 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Search is what a text leads to.
+// Search is the page of search results.
 type Search struct {
 	Text  string
 	Hits  []Hit
 	Found int
 }
 
-// Hit is a page or an action that a search has found.
+// Hit is a page or an action that matches a search.
 type Hit struct{ Kind, Text, Href string }
 
-// mostHits is how many hits a search lists.
-const mostHits = 50
+// maxHits is the number of results that a search lists.
+const maxHits = 50
 
-// FindAll finds volumes, nodes, storage pools, groups and actions by a part of their name.
-// Names that begin with the text come first.
-func FindAll(f Facts, text string) Search {
+// ShowSearch finds the volumes, nodes, storage pools, groups and actions whose names contain text. Names that
+// start with the text come first.
+func ShowSearch(f Facts, text string) Search {
 	out := Search{Text: text}
 	key := model.Key(strings.TrimSpace(text))
-	var begin, within []Hit
-	look := func(kind, name, href string) {
+	var prefixHits, substringHits []Hit
+	match := func(kind, name, href string) {
 		switch i := strings.Index(model.Key(name), key); {
 		case i < 0:
 		case i == 0:
-			begin = append(begin, Hit{kind, name, href})
+			prefixHits = append(prefixHits, Hit{kind, name, href})
 		default:
-			within = append(within, Hit{kind, name, href})
+			substringHits = append(substringHits, Hit{kind, name, href})
 		}
 	}
 	if key != "" {
 		for d := range f.World.Definitions.All {
-			look("volume", d.Name, "/volumes/"+url.PathEscape(d.Name))
+			match("volume", d.Name, "/volumes/"+url.PathEscape(d.Name))
 		}
 		for n := range f.World.Nodes.All {
-			look("node", n.Name, "/nodes/"+url.PathEscape(n.Name))
+			match("node", n.Name, "/nodes/"+url.PathEscape(n.Name))
 		}
 		for p := range f.World.PoolDefinitions.All {
-			look("storage pool", p.Name, "/storage?q="+url.QueryEscape(p.Name))
+			match("storage pool", p.Name, "/storage?q="+url.QueryEscape(p.Name))
 		}
 		for g := range f.World.Groups.All {
-			look("group", g.Name, "/volumes?group="+url.QueryEscape(g.Name))
+			match("group", g.Name, "/volumes?group="+url.QueryEscape(g.Name))
 		}
 	}
-	for _, a := range []Hit{{"action", "New volume", "/do/spawn"}, {"action", "Add a node", "/do/add-node"}, {"action", "New group", "/do/add-group"},
-		{"action", "Use a free disk", "/storage/disks"}, {"action", "Restore a backup", "/do/restore-backup"}, {"action", "Add an S3 bucket", "/do/add-bucket"},
+	for _, a := range []Hit{{"action", "New volume", "/do/spawn"}, {"action", "Add node", "/do/add-node"}, {"action", "New group", "/do/add-group"},
+		{"action", "Add storage", "/storage/disks"}, {"action", "Restore a backup", "/do/restore-backup"}, {"action", "Add an S3 bucket", "/do/add-bucket"},
 		{"page", "Settings", "/settings"}, {"page", "Activity", "/activity"}} {
-		look(a.Kind, a.Text, a.Href)
+		match(a.Kind, a.Text, a.Href)
 	}
-	all := slices.Concat(begin, deeds(f.World, key), within)
+	all := slices.Concat(prefixHits, actionHits(f.World, key), substringHits)
 	out.Found = len(all)
-	out.Hits = all[:min(len(all), mostHits)]
+	out.Hits = all[:min(len(all), maxHits)]
 	return out
 }
 
-// mostDeeds is how many hits say what can be done.
-const mostDeeds = 8
+// maxActionHits limits the number of results that are actions on an object.
+const maxActionHits = 8
 
-// deed is an action with the word by which it is searched.
-type deed struct {
-	word string
+// searchAction is an action with the keyword by which it is found.
+type searchAction struct {
+	keyword string
 	Action
 }
 
-// deeds finds what can be done with an object: "grow web" leads to the form that does it, and
-// the whole name of an object to everything that can be done with it.
-func deeds(w *model.World, key string) []Hit {
+// actionHits finds actions on objects. For example, "grow web" finds the form that grows the volume web, and
+// the exact name of an object finds all of its actions.
+func actionHits(w *model.World, key string) []Hit {
 	var out []Hit
-	first, rest, two := strings.Cut(key, " ")
-	look := func(field, name string, deeds []deed) {
-		own := model.Key(name)
-		named := two && strings.Contains(own, strings.TrimSpace(rest))
-		if own != key && !named {
+	first, rest, hasObject := strings.Cut(key, " ")
+	match := func(field, name string, actions []searchAction) {
+		nameKey := model.Key(name)
+		named := hasObject && strings.Contains(nameKey, strings.TrimSpace(rest))
+		if nameKey != key && !named {
 			return
 		}
-		for _, d := range deeds {
-			if (own == key || strings.HasPrefix(model.Key(d.word), first)) && len(out) < mostDeeds {
+		for _, d := range actions {
+			if (nameKey == key || strings.HasPrefix(model.Key(d.keyword), first)) && len(out) < maxActionHits {
 				v := url.Values{field: {name}}
 				out = append(out, Hit{"action", d.Title(v), "/do/" + d.Name + "?" + v.Encode()})
 			}
 		}
 	}
-	ofVolumes := []deed{{"grow", grow()}, {"snapshot", takeSnapshot()}, {"copy", addReplica()}, {"clone", clone()}, {"backup", backUp()}, {"delete", deleteVolume()}}
+	volumeActions := []searchAction{{"grow", grow()}, {"snapshot", takeSnapshot()}, {"replica", addReplica()}, {"clone", clone()}, {"backup", backUp()}, {"delete", deleteVolume()}}
 	for d := range w.Definitions.All {
-		look("volume", d.Name, ofVolumes)
+		match("volume", d.Name, volumeActions)
 	}
-	ofNodes := []deed{{"evacuate", evacuate()}, {"maintenance", maintain(false)}}
+	nodeActions := []searchAction{{"evacuate", evacuate()}, {"maintenance", maintenanceAction(false)}}
 	for n := range w.Nodes.All {
-		look("node", n.Name, ofNodes)
+		match("node", n.Name, nodeActions)
 	}
 	return out
 }

@@ -9,51 +9,51 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model/prop"
 )
 
-// Settings is what concerns the cluster as a whole.
+// Settings is the page of cluster-wide settings.
 type Settings struct {
 	Version    v1.ControllerVersion
 	Properties []Setting
 	// Encryption is unset, locked or open.
 	Encryption string
-	// Scheme is the colours that were chosen: light, dark, or empty for the system's.
+	// Scheme is the selected color scheme: light, dark, or empty to follow the system setting.
 	Scheme string
-	// LogLevel is the controller's, Tokens are those that let clients in; both are empty for
-	// whoever may not read them.
-	LogLevel     string
-	Tokens       []Token
-	MaySeeTokens bool
-	// LoggedIn tells that the browser keeps credentials which a page can have it forget.
+	// LogLevel is the controller's log level, and Tokens are the API tokens. Both are empty if the user may
+	// not read them.
+	LogLevel   string
+	Tokens     []Token
+	ShowTokens bool
+	// LoggedIn means that the browser has a credentials cookie, so the user can log out.
 	LoggedIn bool
-	// GUI tells that LINBIT's GUI is installed, too.
+	// GUI means that LINBIT's GUI is installed.
 	GUI bool
 }
 
-// Token is a token that clients show to be known.
+// Token is an API token.
 type Token struct {
-	ID                      int64
-	Description, Role, Ends string
-	Active                  bool
+	ID                         int64
+	Description, Role, Expires string
+	Active                     bool
 }
 
-// Access adds what the API tells about tokens and the log.
-func (s *Settings) Access(tokens []v1.AuthToken, may bool, c v1.ControllerConfig) {
-	s.MaySeeTokens = may
+// AddAPIData adds the tokens and the log level that the API returned.
+func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.ControllerConfig) {
+	s.ShowTokens = showTokens
 	if c.Log != nil {
 		s.LogLevel = string(c.Log.Level)
 	}
 	for _, t := range tokens {
 		if t.IsUserToken && t.DeletedAt == "" {
-			s.Tokens = append(s.Tokens, Token{ID: t.ID, Description: t.Description, Role: t.Role, Ends: t.ExpiresAt, Active: t.IsActive})
+			s.Tokens = append(s.Tokens, Token{ID: t.ID, Description: t.Description, Role: t.Role, Expires: t.ExpiresAt, Active: t.IsActive})
 		}
 	}
 }
 
-// ShowSettings lists the controller's properties.
+// ShowSettings builds the settings page.
 func ShowSettings(f Facts, version v1.ControllerVersion, scheme string) Settings {
 	out := Settings{Version: version, Scheme: scheme, Encryption: "unset"}
 	if f.World.Crypt() != nil {
 		out.Encryption = "locked"
-		if _, open := f.World.MasterKey(); open {
+		if _, unlocked := f.World.MasterKey(); unlocked {
 			out.Encryption = "open"
 		}
 	}
@@ -61,12 +61,12 @@ func ShowSettings(f Facts, version v1.ControllerVersion, scheme string) Settings
 	return out
 }
 
-// visibleSettings lists properties without those that Holdfast keeps for itself and without secrets.
+// visibleSettings returns the properties, except for internal properties and secrets.
 func visibleSettings(class prop.Class, props map[string]string) []Setting {
 	var out []Setting
 	for _, k := range slices.Sorted(maps.Keys(props)) {
 		if !strings.HasPrefix(k, "Internal/") && !prop.IsSecret(k) {
-			out = append(out, setting(class, k, props[k], ""))
+			out = append(out, newSetting(class, k, props[k], ""))
 		}
 	}
 	return out

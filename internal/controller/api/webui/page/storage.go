@@ -15,10 +15,10 @@ type Storage struct {
 	Pools  []PoolRow
 	Total  int
 	Found  int
-	Pages  Pages
+	Pages  Pagination
 }
 
-// ShowStorage lists the pools, those first that somebody should look at.
+// ShowStorage builds the storage pool list. Pools that need attention come first.
 func ShowStorage(f Facts, filter Filter) Storage {
 	out := Storage{Filter: filter}
 	var all []PoolRow
@@ -35,18 +35,18 @@ func ShowStorage(f Facts, filter Filter) Storage {
 		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), cmp.Compare(b.Percent, a.Percent), strings.Compare(a.Name, b.Name))
 	})
 	out.Found = len(all)
-	first, last := out.Pages.cut(filter, len(all))
+	first, last := out.Pages.paginate(filter, len(all))
 	out.Pools = all[first:last]
 	return out
 }
 
 // Disks is the page of unused devices.
 type Disks struct {
-	// Node narrows the page to one node; empty for all.
+	// Node restricts the page to one node. It is empty for all nodes.
 	Node string
 	Rows []Disk
-	// Refused says why the nodes could not be asked.
-	Refused []v1.ApiCallRc
+	// Errors explains why the nodes could not be queried.
+	Errors []v1.ApiCallRc
 }
 
 // Disk is an unused device of a node.
@@ -56,12 +56,12 @@ type Disk struct {
 	Rotational          bool
 }
 
-// ShowDisks lists what the nodes have said about their unused devices.
-func ShowDisks(found []v1.PhysicalStorage, on string) Disks {
-	out := Disks{Node: on}
+// ShowDisks builds the list of unused devices from the reports of the nodes.
+func ShowDisks(found []v1.PhysicalStorage, onlyNode string) Disks {
+	out := Disks{Node: onlyNode}
 	for _, kind := range found {
 		for node, devices := range kind.Nodes {
-			if on != "" && model.Key(on) != model.Key(node) {
+			if onlyNode != "" && model.Key(onlyNode) != model.Key(node) {
 				continue
 			}
 			for _, d := range devices {

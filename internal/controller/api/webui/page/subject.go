@@ -10,20 +10,20 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// eachOf has an action done for every value of a field.
-func eachOf(field string) func(url.Values) []url.Values {
+// splitBy returns a function that divides a form into one form for each distinct value of a field.
+func splitBy(field string) func(url.Values) []url.Values {
 	return func(v url.Values) []url.Values {
 		if len(v[field]) == 0 {
 			return []url.Values{v}
 		}
 		out := make([]url.Values, 0, len(v[field]))
-		have := map[string]bool{}
+		seen := map[string]bool{}
 		for _, value := range v[field] {
-			// What is named twice would be planned once, and done twice.
-			if have[model.Key(value)] {
+			// Skip duplicates, which would be planned once but executed twice.
+			if seen[model.Key(value)] {
 				continue
 			}
-			have[model.Key(value)] = true
+			seen[model.Key(value)] = true
 			form := maps.Clone(v)
 			form[field] = []string{value}
 			out = append(out, form)
@@ -32,15 +32,15 @@ func eachOf(field string) func(url.Values) []url.Values {
 	}
 }
 
-// named is the object of an action in words, or the number of objects.
-func named(v url.Values, field, noun string) string {
+// subjectName returns the name of the object of an action, or the number of objects if there are several.
+func subjectName(v url.Values, field, noun string) string {
 	if n := len(v[field]); n > 1 {
 		return Count(n, noun)
 	}
 	return v.Get(field)
 }
 
-func volumes(v url.Values) string { return named(v, "volume", "volume") }
+func volumeSubject(v url.Values) string { return subjectName(v, "volume", "volume") }
 
 func toVolume(v url.Values) Link {
 	if len(v["volume"]) != 1 {
@@ -51,8 +51,8 @@ func toVolume(v url.Values) Link {
 
 func toNode(v url.Values) Link { return Link{v.Get("node"), "/nodes/" + url.PathEscape(v.Get("node"))} }
 
-// Since are the changes that people have made to the objects of a form after a revision.
-func Since(w *model.World, journal []v1.JournalEntry, v url.Values, revision int64) []Change {
+// ChangesSince returns the changes that users made to the objects of a form after a revision.
+func ChangesSince(w *model.World, journal []v1.JournalEntry, v url.Values, revision int64) []Change {
 	objects := map[string]bool{}
 	for field, kind := range map[string]string{"volume": "resource-definition", "node": "node", "group": "resource-group"} {
 		for _, name := range v[field] {
@@ -70,11 +70,11 @@ func Since(w *model.World, journal []v1.JournalEntry, v url.Values, revision int
 		if e.Revision <= revision {
 			break
 		}
-		if byPeople(e) && slices.ContainsFunc(e.Changes, func(c string) bool {
+		if isUserChange(e) && slices.ContainsFunc(e.Changes, func(c string) bool {
 			_, object, _ := strings.Cut(c, " ")
 			return objects[object]
 		}) {
-			out = append(out, change(w, e))
+			out = append(out, newChange(w, e))
 		}
 	}
 	return out

@@ -9,23 +9,23 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// Sync is a copy that is being brought up to date from a peer.
+// Sync is a running resync of a replica from a peer.
 type Sync struct {
 	Resource string
 	Volume   int
 	From, To string
-	// Percent is what is done, LeftKiB what still differs.
-	Percent float64
-	LeftKiB int64
-	// Waits tells that another sync goes first.
-	Waits bool
-	// RateKiB is per second over the last minutes, Left the time that remains at that
-	// rate; 0 while it is not known.
-	RateKiB int64
-	Left    time.Duration
+	// Percent is the progress, and RemainingKiB is the amount of data that is still out of sync.
+	Percent      float64
+	RemainingKiB int64
+	// Queued means that the resync is waiting for another resync.
+	Queued bool
+	// RateKiB is the recent rate per second, and Remaining is the estimated time at that rate. Both are 0
+	// while they are unknown.
+	RateKiB   int64
+	Remaining time.Duration
 }
 
-// Syncs lists all copies that receive data, those with most left last.
+// Syncs returns all resyncs, running before queued and ordered by the amount of remaining data.
 func Syncs(w *model.World) []Sync {
 	var out []Sync
 	for st := range w.ResourceStatus.All {
@@ -37,19 +37,19 @@ func Syncs(w *model.World) []Sync {
 			for _, v := range l.Volumes {
 				if drbd.IsSyncTarget(v.Replication) && w.Online(st.Node) {
 					out = append(out, Sync{Resource: st.Definition, Volume: v.Number, From: l.Peer, To: st.Node,
-						Percent: max(0, v.DonePercent), LeftKiB: v.OutOfSyncKiB, Waits: v.Replication != drbd.SyncTarget})
+						Percent: max(0, v.DonePercent), RemainingKiB: v.OutOfSyncKiB, Queued: v.Replication != drbd.SyncTarget})
 				}
 			}
 		}
 	}
 	slices.SortStableFunc(out, func(a, b Sync) int {
-		if a.Waits != b.Waits {
-			if b.Waits {
+		if a.Queued != b.Queued {
+			if b.Queued {
 				return -1
 			}
 			return 1
 		}
-		return cmp.Compare(a.LeftKiB, b.LeftKiB)
+		return cmp.Compare(a.RemainingKiB, b.RemainingKiB)
 	})
 	return out
 }

@@ -24,24 +24,25 @@ type Volume struct {
 	Volumes     []model.VolumeDefinition
 	Replicas    []Replica
 	Syncs       []Sync
-	// Reasons say why the volume is as it is: quorum, tiebreaker, balancing.
+	// Reasons explain the configuration of the volume: quorum, tiebreaker and balancing.
 	Reasons   []v1.Explanation
 	Snapshots []Snapshot
 	Settings  []Setting
 	Recent    []Change
-	// Diagnosis is what the doctor says; nil where the nodes report that all is well.
+	// Diagnosis is the doctor's diagnosis. It is nil if the nodes report no problem.
 	Diagnosis *v1.Diagnosis
-	// Unheard are the nodes of a split volume without which its copies cannot be compared.
-	Unheard []string
-	// Ails tells that the doctor has to be asked.
-	Ails     bool
-	Drawing  *Drawing
-	Deleting bool
-	// Replicable reports that a new disk would be a replica, or the first disk.
+	// OfflineNodes are the offline nodes of a disconnected volume. Its replicas cannot be compared without
+	// them.
+	OfflineNodes []string
+	// NeedsDiagnosis means that the caller should request a diagnosis from the doctor.
+	NeedsDiagnosis bool
+	Drawing        *Drawing
+	Deleting       bool
+	// Replicable means that a new disk would be either a replica or the first disk.
 	Replicable bool
-	// Astray says which copies the group would place elsewhere.
-	Astray []string
-	// Links are the connections in DRBD's own words.
+	// Misplaced describes the replicas that violate the policy of the group.
+	Misplaced []string
+	// Links are the connections with DRBD's own state names.
 	Links []DRBDLink
 }
 
@@ -50,35 +51,35 @@ type Replica struct {
 	Node, Pool, Device string
 	Label              Label
 	InUse, HasDisk     bool
-	// Stays tells that it is not being removed.
-	Stays bool
-	// AllocatedKiB counts where the node has Measured it.
+	// Modifiable means that the replica is not being deleted.
+	Modifiable bool
+	// AllocatedKiB is valid only if Measured is set.
 	Measured     bool
 	AllocatedKiB int64
-	// Missing is what is not as it shall be, Why and Correction come with it.
-	Missing, Why, Correction string
+	// Missing describes how the replica differs from its desired state. Reason and Correction explain that.
+	Missing, Reason, Correction string
 }
 
-// Snapshot is a snapshot with the nodes that hold it.
+// Snapshot is a snapshot and the nodes that have it.
 type Snapshot struct {
-	Name  string
-	Nodes []string
-	Made  time.Time
+	Name    string
+	Nodes   []string
+	Created time.Time
 }
 
-// Setting is a property with the object that it is set on.
+// Setting is a property and the object on which it is set.
 type Setting struct {
 	Key, Value, From string
-	// Fixed settings are given by the cluster itself.
-	Fixed bool
+	// ReadOnly settings are managed by the cluster.
+	ReadOnly bool
 }
 
-func setting(class prop.Class, key, value, from string) Setting {
+func newSetting(class prop.Class, key, value, from string) Setting {
 	p, known := prop.Find(class, key)
-	return Setting{Key: key, Value: value, From: from, Fixed: known && p.ReadOnly != ""}
+	return Setting{Key: key, Value: value, From: from, ReadOnly: known && p.ReadOnly != ""}
 }
 
-// ShowVolume makes the page of a volume; false where there is none of that name.
+// ShowVolume builds the page of a volume. It returns false if the volume does not exist.
 func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) {
 	w := f.World
 	d, ok := w.Definitions.Get(name)
@@ -87,16 +88,16 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	}
 	h := alerts.HealthOf(w, d)
 	out := Volume{Name: d.Name, Group: d.Group, Label: volumeLabel(d, h), SizeKiB: sizeOf(d), Volumes: d.Volumes, Deleting: d.Deleting != nil,
-		Settings: settings(w, d), Drawing: draw(w, d, h), Astray: astrayByGroup(w)(d), Links: drbdLinks(w, d.Name)}
+		Settings: volumeSettings(w, d), Drawing: draw(w, d, h), Misplaced: policyViolations(w)(d), Links: drbdLinks(w, d.Name)}
 	for r := range w.Resources.Under(d.Name) {
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))
 	}
 	out.Replicable = len(out.Replicas) == 0 || replica.CanReplicate(w, d)
 	if h.StandAlone {
-		out.Unheard = replica.OfflineDiskfulNodes(w, d.Name)
+		out.OfflineNodes = replica.OfflineDiskfulNodes(w, d.Name)
 	}
 	if g, ok := w.Groups.Get(d.Group); ok {
-		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Place", Observed: policy(g), Reason: "Group '" + g.Name + "' asks for it."})
+		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Placement", Observed: describePolicy(g), Reason: "This is the policy of group '" + g.Name + "'."})
 	}
 	for _, e := range explain.Resource(w, d) {
 		if !strings.HasPrefix(e.Object, "resource '") {
@@ -113,22 +114,22 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 	for s := range w.Snapshots.Under(d.Name) {
 		out.Snapshots = append(out.Snapshots, snapshotOf(s))
 	}
-	out.Recent = recent(w, about(journal, model.Key(d.Name)), overviewRecent)
-	out.Ails = d.Deleting == nil && replica.IsReplicated(d) && !repair.LooksHealthy(w, d.Name)
+	out.Recent = recentChanges(w, entriesFor(journal, model.Key(d.Name)), overviewRecent)
+	out.NeedsDiagnosis = d.Deleting == nil && replica.IsReplicated(d) && !repair.LooksHealthy(w, d.Name)
 	return out, true
 }
 
 func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.Health) Replica {
 	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
-	out.Stays, out.Missing, out.Why, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing, e.Reason, e.Correction
+	out.Modifiable, out.Missing, out.Reason, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing, e.Reason, e.Correction
 	return out
 }
 
-// replicaState is a replica without its explanation, which takes too long for a list.
+// replicaState returns a replica without its explanation, which is too expensive to compute for a list.
 func replicaState(w *model.World, r *model.Resource, h alerts.Health) Replica {
 	out := Replica{Node: r.Node, InUse: replica.IsInUse(w, r)}
 	if c, ok := h.Replicas[r.Node]; ok {
-		out.Label, out.HasDisk = copyLabel(c), true
+		out.Label, out.HasDisk = replicaLabel(c), true
 	} else {
 		out.Label = disklessLabel(r)
 	}
@@ -151,18 +152,18 @@ func snapshotOf(s *model.SnapshotDefinition) Snapshot {
 	out := Snapshot{Name: s.Name}
 	for _, n := range s.Nodes {
 		out.Nodes = append(out.Nodes, n.Node)
-		if n.Created != nil && out.Made.IsZero() {
-			out.Made = *n.Created
+		if n.Created != nil && out.Created.IsZero() {
+			out.Created = *n.Created
 		}
 	}
 	return out
 }
 
-// settings lists the properties that count for a volume, the closest first; keys that
-// Holdfast keeps for itself are left out, and so are secrets.
-func settings(w *model.World, d *model.Definition) []Setting {
+// volumeSettings returns the properties that apply to a volume, most specific first. Internal properties and
+// secrets are omitted.
+func volumeSettings(w *model.World, d *model.Definition) []Setting {
 	var out []Setting
-	have := map[string]bool{}
+	seen := map[string]bool{}
 	levels := []struct {
 		from  string
 		props map[string]string
@@ -175,18 +176,17 @@ func settings(w *model.World, d *model.Definition) []Setting {
 	}
 	for _, l := range levels {
 		for _, k := range slices.Sorted(maps.Keys(l.props)) {
-			if !have[k] && !strings.HasPrefix(k, "Internal/") && !prop.IsSecret(k) {
-				have[k] = true
-				out = append(out, setting(prop.ResourceDefinition, k, l.props[k], l.from))
+			if !seen[k] && !strings.HasPrefix(k, "Internal/") && !prop.IsSecret(k) {
+				seen[k] = true
+				out = append(out, newSetting(prop.ResourceDefinition, k, l.props[k], l.from))
 			}
 		}
 	}
 	return out
 }
 
-// about narrows the journal to the entries that name an object; key is that of the
-// object, as the journal has it.
-func about(journal []v1.JournalEntry, key string) []v1.JournalEntry {
+// entriesFor returns the journal entries that refer to the object with the given journal key.
+func entriesFor(journal []v1.JournalEntry, key string) []v1.JournalEntry {
 	var out []v1.JournalEntry
 	for _, e := range journal {
 		if slices.ContainsFunc(e.Changes, func(c string) bool {

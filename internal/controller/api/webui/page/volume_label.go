@@ -7,37 +7,37 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// volumeLabel is the state of a volume in words.
+// volumeLabel returns the label for the state of a volume.
 func volumeLabel(d *model.Definition, h alerts.Health) Label {
 	switch {
 	case d.Deleting != nil:
-		return Label{ToneWorking, "working", "Being deleted"}
+		return Label{ToneWorking, "working", "Deleting"}
 	case h.StandAlone:
 		return Label{ToneBad, "bad", "Disconnected"}
 	case len(h.Suspended) > 0:
-		return Label{ToneBad, "bad", "Writes held"}
+		return Label{ToneBad, "bad", "I/O suspended"}
 	}
 	switch h.State {
 	case alerts.StateUnreachable:
-		return Label{ToneBad, "bad", "No access"}
+		return Label{ToneBad, "bad", "Unavailable"}
 	case alerts.StateUnknown:
 		return Label{ToneAttention, "unknown", "Unknown"}
 	case alerts.StateDegraded:
 		if len(h.Disconnected) > 0 && h.Usable == h.Desired {
 			return Label{ToneAttention, "attention", "Disconnected"}
 		}
-		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d copies", h.Usable, h.Desired)}
+		return Label{ToneAttention, "attention", fmt.Sprintf("%d of %d replicas", h.Usable, h.Desired)}
 	case alerts.StateUnreplicated:
 		return Label{ToneAttention, "attention", "Not replicated"}
 	case alerts.StateSyncing:
 		return Label{ToneWorking, "working", "Syncing"}
 	case alerts.StateCreating:
-		return Label{ToneWorking, "working", "Being made"}
+		return Label{ToneWorking, "working", "Creating"}
 	case alerts.StatePending:
-		return Label{ToneUnknown, "unknown", "Not heard yet"}
+		return Label{ToneUnknown, "unknown", "Waiting for nodes"}
 	case alerts.StateEmpty:
 		if len(d.Volumes) > 0 {
-			return Label{ToneAttention, "attention", "No copy"}
+			return Label{ToneAttention, "attention", "No replica"}
 		}
 		return Label{ToneUnknown, "none", "Not placed"}
 	case alerts.StateHealthy:
@@ -45,19 +45,19 @@ func volumeLabel(d *model.Definition, h alerts.Health) Label {
 	return Label{ToneQuiet, "good", "Healthy"}
 }
 
-// copyLabel is the state of one copy in words.
-func copyLabel(c alerts.ReplicaState) Label {
+// replicaLabel returns the label for the state of a diskful replica.
+func replicaLabel(c alerts.ReplicaState) Label {
 	switch c {
 	case alerts.ReplicaUnreplicated:
-		return Label{ToneAttention, "attention", "separate data"}
+		return Label{ToneAttention, "attention", "not replicated"}
 	case alerts.ReplicaCreating:
-		return Label{ToneWorking, "working", "being made"}
+		return Label{ToneWorking, "working", "creating"}
 	case alerts.ReplicaSyncing:
 		return Label{ToneWorking, "working", "syncing"}
 	case alerts.ReplicaPending:
-		return Label{ToneUnknown, "unknown", "not heard yet"}
+		return Label{ToneUnknown, "unknown", "waiting for node"}
 	case alerts.ReplicaOffline:
-		return Label{ToneAttention, "unknown", "node away"}
+		return Label{ToneAttention, "unknown", "node offline"}
 	case alerts.ReplicaFailed:
 		return Label{ToneBad, "bad", "failed"}
 	case alerts.ReplicaStale:
@@ -67,7 +67,7 @@ func copyLabel(c alerts.ReplicaState) Label {
 	return Label{ToneQuiet, "good", "up to date"}
 }
 
-// severity orders labels: what needs somebody comes first.
+// severity returns the sort order of a tone. Lower values need more attention.
 func severity(t Tone) int {
 	switch t {
 	case ToneBad:

@@ -13,32 +13,32 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// pageRows is how many rows of a long table a page has.
+// pageRows is the number of table rows on one page.
 const pageRows = 50
 
-// Volumes is the list of volumes.
+// Volumes is the page that lists the volumes.
 type Volumes struct {
 	Filter Filter
 	Groups []string
 	Rows   []VolumeRow
-	// Total is the number of volumes, Found that of those that pass the filter.
+	// Total is the number of volumes, and Found is the number that match the filter.
 	Total, Found int
-	Pages        Pages
+	Pages        Pagination
 }
 
-// Filter narrows a list; it is the query of the page's address.
+// Filter filters a list. It corresponds to the query of the page's URL.
 type Filter struct {
 	Text, Group, State, Sort string
 	Page                     int
 }
 
-// ReadFilter reads a filter from an address.
-func ReadFilter(q url.Values) Filter {
+// ParseFilter parses the filter from a URL query.
+func ParseFilter(q url.Values) Filter {
 	n, _ := strconv.Atoi(q.Get("page"))
 	return Filter{Text: strings.TrimSpace(q.Get("q")), Group: q.Get("group"), State: q.Get("state"), Sort: q.Get("sort"), Page: max(1, n)}
 }
 
-// Query is the filter as part of an address, with another page or order.
+// Query returns the URL query for the filter with the given sort order and page number.
 func (f Filter) Query(sort string, page int) string {
 	q := url.Values{}
 	for k, v := range map[string]string{"q": f.Text, "group": f.Group, "state": f.State, "sort": sort} {
@@ -52,58 +52,62 @@ func (f Filter) Query(sort string, page int) string {
 	return "?" + q.Encode()
 }
 
-// Pages leads to the neighbours of a page; empty addresses are none.
-type Pages struct {
-	Before, After string
-	First, Last   int
+// Pagination contains the links to the previous and the next page, which are empty if there is no such page.
+type Pagination struct {
+	Prev, Next  string
+	First, Last int
 }
 
-// VolumeRow is one volume of the list.
+// VolumeRow is a row of the volume list.
 type VolumeRow struct {
 	Name, Group string
 	SizeKiB     int64
 	Label       Label
-	Copies      []Chip
-	// Diskless are the nodes that use or watch the volume without a copy of their own.
+	Diskful     []Chip
+	// Diskless are the diskless replicas and tiebreakers.
 	Diskless []Chip
-	// Astray says which copies the group would place elsewhere, where that was asked for.
-	Astray []string
+	// Misplaced describes the replicas that violate the policy of the group. It is set only when the list is
+	// filtered for them.
+	Misplaced []string
 }
 
-// Chip is a replica as a word in a row.
+// Chip is the compact display of a replica in a table row.
 type Chip struct {
 	Node  string
 	Label Label
 	InUse bool
 }
 
-// ShowVolumes makes the list; what needs somebody comes first unless another order is
-// asked for.
+// ShowVolumes builds the volume list. Unless another order is requested, volumes that need attention come
+// first.
 func ShowVolumes(f Facts, filter Filter) Volumes {
 	out := Volumes{Filter: filter, Total: f.World.Definitions.Len()}
 	for g := range f.World.Groups.All {
 		out.Groups = append(out.Groups, g.Name)
 	}
 	type found struct {
-		d      *model.Definition
-		h      alerts.Health
-		l      Label
-		astray []string
+		d          *model.Definition
+		h          alerts.Health
+		l          Label
+		violations []string
 	}
 	all := make([]found, 0, out.Total)
-	astray := astrayByGroup(f.World)
+	astray := policyViolations(f.World)
 	for d := range f.World.Definitions.All {
-		if !filter.passes(f.World, d) {
+		if !filter.matches(f.World, d) {
 			continue
 		}
 		h := f.health(d)
 		l := volumeLabel(d, h)
-		if filter.State == "alerts" && severity(l.Tone) > 1 || filter.State == "busy" && l.Tone != ToneWorking {
+		if filter.State == "alerts" && severity(l.Tone) > 1 {
+			continue
+		}
+		if filter.State == "busy" && l.Tone != ToneWorking {
 			continue
 		}
 		x := found{d: d, h: h, l: l}
-		if filter.State == "astray" {
-			if x.astray = astray(d); len(x.astray) == 0 && len(h.Replicas) >= h.Desired {
+		if filter.State == "misplaced" {
+			if x.violations = astray(d); len(x.violations) == 0 && len(h.Replicas) >= h.Desired {
 				continue
 			}
 		}
@@ -119,53 +123,53 @@ func ShowVolumes(f Facts, filter Filter) Volumes {
 		return cmp.Compare(severity(a.l.Tone), severity(b.l.Tone))
 	})
 	out.Found = len(all)
-	first, last := out.Pages.cut(filter, len(all))
+	first, last := out.Pages.paginate(filter, len(all))
 	for _, x := range all[first:last] {
 		row := volumeRow(f.World, x.d, x.h, x.l)
-		row.Astray = x.astray
+		row.Misplaced = x.violations
 		out.Rows = append(out.Rows, row)
 	}
 	return out
 }
 
-// astrayByGroup judges volumes by what their own groups ask for.
-func astrayByGroup(w *model.World) func(*model.Definition) []string {
-	judges := map[string]func(*model.Definition) []string{}
+// policyViolations returns a function that checks a volume against the policy of its own group.
+func policyViolations(w *model.World) func(*model.Definition) []string {
+	checkers := map[string]func(*model.Definition) []string{}
 	return func(d *model.Definition) []string {
 		key := model.Key(d.Group)
-		if judges[key] == nil {
+		if checkers[key] == nil {
 			g, ok := w.Groups.Get(d.Group)
 			if !ok {
 				return nil
 			}
-			judges[key] = placement.ViolationChecker(w, g)
+			checkers[key] = placement.ViolationChecker(w, g)
 		}
-		return judges[key](d)
+		return checkers[key](d)
 	}
 }
 
-// cut gives the part of a list that a page shows.
-func (p *Pages) cut(f Filter, n int) (first, last int) {
-	at := min(f.Page, max(1, (n+pageRows-1)/pageRows))
-	first, last = (at-1)*pageRows, min(at*pageRows, n)
-	if at > 1 {
-		p.Before = f.Query(f.Sort, at-1)
+// paginate sets the pagination for a list of n elements and returns the bounds of the current page.
+func (p *Pagination) paginate(f Filter, n int) (first, last int) {
+	current := min(f.Page, max(1, (n+pageRows-1)/pageRows))
+	first, last = (current-1)*pageRows, min(current*pageRows, n)
+	if current > 1 {
+		p.Prev = f.Query(f.Sort, current-1)
 	}
 	if last < n {
-		p.After = f.Query(f.Sort, at+1)
+		p.Next = f.Query(f.Sort, current+1)
 	}
 	p.First, p.Last = first+1, last
 	return first, last
 }
 
-func (f Filter) passes(w *model.World, d *model.Definition) bool {
+func (f Filter) matches(w *model.World, d *model.Definition) bool {
 	if f.Group != "" && model.Key(f.Group) != model.Key(d.Group) {
 		return false
 	}
 	if f.Text == "" || strings.Contains(model.Key(d.Name), model.Key(f.Text)) {
 		return true
 	}
-	// A node's name finds what is there.
+	// A node name matches the volumes on that node.
 	_, ok := w.Resources.Get(d.Name, f.Text)
 	return ok
 }
@@ -183,8 +187,8 @@ func volumeRow(w *model.World, d *model.Definition, h alerts.Health, l Label) Vo
 	for r := range w.Resources.Under(d.Name) {
 		c := Chip{Node: r.Node, InUse: replica.IsInUse(w, r)}
 		if state, ok := h.Replicas[r.Node]; ok {
-			c.Label = copyLabel(state)
-			row.Copies = append(row.Copies, c)
+			c.Label = replicaLabel(state)
+			row.Diskful = append(row.Diskful, c)
 			continue
 		}
 		c.Label = disklessLabel(r)
@@ -196,13 +200,13 @@ func volumeRow(w *model.World, d *model.Definition, h alerts.Health, l Label) Vo
 func disklessLabel(r *model.Resource) Label {
 	switch {
 	case r.Deleting != nil:
-		return Label{ToneWorking, "working", "being removed"}
+		return Label{ToneWorking, "working", "deleting"}
 	case r.Inactive:
 		return Label{ToneUnknown, "none", "inactive"}
 	case replica.IsRemovingDisk(r):
-		return Label{ToneWorking, "working", "disk being removed"}
+		return Label{ToneWorking, "working", "removing disk"}
 	case r.Diskless == model.Tiebreaker:
 		return Label{ToneQuiet, "none", "tiebreaker"}
 	}
-	return Label{ToneQuiet, "none", "without disk"}
+	return Label{ToneQuiet, "none", "diskless"}
 }

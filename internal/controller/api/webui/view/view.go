@@ -1,5 +1,5 @@
-// Package view writes pages as HTML. It has the templates, the style and the script,
-// and knows nothing of the cluster: what is shown comes from package page.
+// Package view renders pages as HTML. It contains the templates, the style sheet and the scripts. It knows
+// nothing about the cluster; all content comes from package page.
 package view
 
 import (
@@ -16,25 +16,24 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui/page"
 )
 
-// Names with a leading underscore are left out unless all are asked for.
+// The "all:" prefix is required to embed files whose names start with an underscore.
 //
 //go:embed all:html static
 var files embed.FS
 
-// Files are the templates and what pages load, in the folders html and static.
+// Files returns the embedded templates and static files, in the directories html and static.
 func Files() fs.FS { return files }
 
-// Templates are the pages by name.
+// Templates holds the parsed page templates by name.
 type Templates struct {
 	pages map[string]*template.Template
 }
 
-// New reads the templates among files; version is that of the static ones, for their
-// addresses.
+// New parses the templates in files. The version is appended to the URLs of static files.
 func New(files fs.FS, version string) (*Templates, error) {
 	base, err := template.New("").Funcs(funcs(version)).ParseFS(files, "html/_*.html")
 	if err != nil {
-		return nil, fmt.Errorf("read the common templates: %w", err)
+		return nil, fmt.Errorf("parse the shared templates: %w", err)
 	}
 	names, err := fs.Glob(files, "html/[a-z]*.html")
 	if err != nil {
@@ -42,49 +41,52 @@ func New(files fs.FS, version string) (*Templates, error) {
 	}
 	t := &Templates{pages: map[string]*template.Template{}}
 	for _, n := range names {
-		own, err := base.Clone()
+		tmpl, err := base.Clone()
 		if err == nil {
-			own, err = own.ParseFS(files, n)
+			tmpl, err = tmpl.ParseFS(files, n)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read template %s: %w", n, err)
+			return nil, fmt.Errorf("parse template %s: %w", n, err)
 		}
-		t.pages[strings.TrimSuffix(path.Base(n), ".html")] = own
+		t.pages[strings.TrimSuffix(path.Base(n), ".html")] = tmpl
 	}
 	return t, nil
 }
 
-// Render writes a page.
+// Render renders the named page.
 func (t *Templates) Render(name string, f page.Frame) ([]byte, error) {
-	own, ok := t.pages[name]
+	tmpl, ok := t.pages[name]
 	if !ok {
-		return nil, fmt.Errorf("there is no page %q", name)
+		return nil, fmt.Errorf("unknown page %q", name)
 	}
 	var out bytes.Buffer
-	if err := own.ExecuteTemplate(&out, "frame", f); err != nil {
-		return nil, fmt.Errorf("write page %q: %w", name, err)
+	if err := tmpl.ExecuteTemplate(&out, "frame", f); err != nil {
+		return nil, fmt.Errorf("render page %q: %w", name, err)
 	}
-	html := bytes.Map(visible, out.Bytes())
-	if f.Reader {
-		return withoutActions(html), nil
+	html := bytes.Map(replaceInvisible, out.Bytes())
+	if f.ReadOnly {
+		return disableActions(html), nil
 	}
 	return html, nil
 }
 
-// visible replaces the characters by which a text from outside could hide or reorder what a page says.
-func visible(r rune) rune {
-	if unicode.IsControl(r) && !unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r) {
+// replaceInvisible replaces the characters with which untrusted text could hide or reorder the content of a
+// page.
+func replaceInvisible(r rune) rune {
+	isControl := unicode.IsControl(r) && !unicode.IsSpace(r)
+	isBidi := r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
+	if isControl || isBidi {
 		return unicode.ReplacementChar
 	}
 	return r
 }
 
-// withoutActions leaves the ways to change something on a page, and switches them off: whoever may
-// not change anything learns what others can do here, and why it is not for them.
-func withoutActions(page []byte) []byte {
-	const why = ` title="You may look, and not change anything." `
-	page = bytes.ReplaceAll(page, []byte(` href="/do/`), []byte(` role="link" aria-disabled="true"`+why+`data-to="/do/`))
-	return bytes.ReplaceAll(page, []byte(` formaction="/do/`), []byte(` disabled`+why+`data-to="/do/`))
+// disableActions disables the links and buttons that start actions but leaves them on the page, so that a
+// read-only user sees which actions exist and why they are unavailable.
+func disableActions(page []byte) []byte {
+	const tooltip = ` title="You have read-only access." `
+	page = bytes.ReplaceAll(page, []byte(` href="/do/`), []byte(` role="link" aria-disabled="true"`+tooltip+`data-to="/do/`))
+	return bytes.ReplaceAll(page, []byte(` formaction="/do/`), []byte(` disabled`+tooltip+`data-to="/do/`))
 }
 
 func funcs(version string) template.FuncMap {
@@ -98,30 +100,30 @@ func funcs(version string) template.FuncMap {
 		"span":    page.Span,
 		"percent": func(p float64) string { return fmt.Sprintf("%.0f", p) },
 		"exact":   func(kib int64) string { return page.Number(int(kib)) + " KiB" },
-		"moment":  moment,
+		"moment":  newTimestamp,
 		"dict":    dict,
 	}
 }
 
-// stamp is a point in time and how long ago it was.
-type stamp struct {
+// timestamp is a point in time, formatted both as an absolute time and as an age.
+type timestamp struct {
 	ISO, Ago, UTC string
 }
 
-func moment(now, at time.Time) stamp {
-	return stamp{ISO: at.UTC().Format(time.RFC3339), Ago: page.Span(now.Sub(at)), UTC: at.UTC().Format("2006-01-02 15:04:05 UTC")}
+func newTimestamp(now, at time.Time) timestamp {
+	return timestamp{ISO: at.UTC().Format(time.RFC3339), Ago: page.Span(now.Sub(at)), UTC: at.UTC().Format("2006-01-02 15:04:05 UTC")}
 }
 
-// dict gives a template several values.
+// dict builds a map from key-value pairs, to pass several values to a template.
 func dict(pairs ...any) (map[string]any, error) {
 	if len(pairs)%2 != 0 {
-		return nil, fmt.Errorf("dict takes pairs, not %d values", len(pairs))
+		return nil, fmt.Errorf("dict requires key-value pairs, got %d values", len(pairs))
 	}
 	out := map[string]any{}
 	for i := 0; i < len(pairs); i += 2 {
 		key, ok := pairs[i].(string)
 		if !ok {
-			return nil, fmt.Errorf("dict takes names as keys, not %v", pairs[i])
+			return nil, fmt.Errorf("dict requires string keys, got %v", pairs[i])
 		}
 		out[key] = pairs[i+1]
 	}

@@ -23,17 +23,18 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
 
-// Create makes this host the first member, which others reach at a host name or address.
-func (f Folder) Create(name, host string) error {
-	if f.Present() {
-		return apierror.New(v1.FailExistsNode, "This host is a member already.").Because("%s exists", f.file(fileMember)).
-			Fix("Use 'member add' for other hosts.")
+// Create makes this host the first member. The other members reach it at host, which is a host name or an
+// address.
+func (d Dir) Create(name, host string) error {
+	if d.IsMember() {
+		return apierror.New(v1.FailExistsNode, "This host is already a member.").Because("%s exists", d.file(fileMember)).
+			Fix("Use 'member add' to add other hosts.")
 	}
-	a, err := newAuthority()
+	a, err := newCA()
 	if err != nil {
 		return err
 	}
-	return f.write(a, identity{Name: name, URL: urlOf(host)})
+	return d.write(a, identity{Name: name, URL: urlOf(host)})
 }
 
 func urlOf(host string) string {
@@ -43,35 +44,36 @@ func urlOf(host string) string {
 	return "https://" + host
 }
 
-// invitation has all that a new member needs, secrets included.
+// invitation contains everything that a new member needs, including secrets.
 type invitation struct {
-	Identity    identity `json:"identity"`
-	Authority   []byte   `json:"authority"`
-	AuthorityID []byte   `json:"authority_key"`
+	Identity identity `json:"identity"`
+	CACert   []byte   `json:"authority"`
+	CAKey    []byte   `json:"authority_key"`
 }
 
-// Invite adds a member that is still to join, and gives the invitation for it.
-func (f Folder) Invite(ctx context.Context, name, host string) (string, error) {
-	if !f.Present() {
-		return "", noMember()
+// Invite registers a new member and returns the invitation with which it joins.
+func (d Dir) Invite(ctx context.Context, name, host string) (string, error) {
+	if !d.IsMember() {
+		return "", notMemberError()
 	}
-	a, err := f.authority()
+	a, err := d.loadCA()
 	if err != nil {
 		return "", err
 	}
-	in := invitation{Identity: identity{Name: name, URL: urlOf(host), Others: map[string]string{}}, Authority: a.certificate, AuthorityID: a.key}
-	err = f.ask(ctx, func(ctx context.Context, c *clientv3.Client) error {
-		have, err := c.MemberList(ctx)
+	in := invitation{Identity: identity{Name: name, URL: urlOf(host), Others: map[string]string{}}, CACert: a.certificate, CAKey: a.key}
+	err = d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
+		list, err := c.MemberList(ctx)
 		if err != nil {
 			return err
 		}
 		invited := false
-		for _, m := range have.Members {
+		for _, m := range list.Members {
 			switch {
 			case m.Name == name:
-				return apierror.New(v1.FailExistsNode, "There is a controller named %s already.", name).Fix("Use another name, or 'member remove %s' first.", name)
+				return apierror.New(v1.FailExistsNode, "A controller named %s already exists.", name).Fix("Use another name, or 'member remove %s' first.", name)
 			case m.Name == "" && slices.Contains(m.PeerURLs, in.Identity.URL):
-				// Removed and added within a second, it would get the same id, which etcd never takes again.
+				// Keep the existing entry. A member that is removed and added within a second gets the same
+				// ID, which etcd never accepts again.
 				invited = true
 			case m.Name != "":
 				in.Identity.Others[m.Name] = m.PeerURLs[0]
@@ -80,7 +82,7 @@ func (f Folder) Invite(ctx context.Context, name, host string) (string, error) {
 		if invited {
 			return nil
 		}
-		// It has no vote before it has all the data: until then it is needed for nothing.
+		// A learner does not vote until it has all the data, so it does not count toward the quorum.
 		_, err = c.MemberAddAsLearner(ctx, []string{in.Identity.URL})
 		return err
 	})
@@ -89,15 +91,15 @@ func (f Folder) Invite(ctx context.Context, name, host string) (string, error) {
 	}
 	text, err := json.Marshal(in)
 	if err != nil {
-		return "", fmt.Errorf("encode the invitation: %w", err)
+		return "", fmt.Errorf("cannot encode the invitation: %w", err)
 	}
 	return base64.StdEncoding.EncodeToString(text), nil
 }
 
-// Join makes this host a member by an invitation.
-func (f Folder) Join(r io.Reader) (name string, err error) {
-	if f.Present() {
-		return "", apierror.New(v1.FailExistsNode, "This host is a member already.").Because("%s exists", f.file(fileMember))
+// Join reads an invitation and makes this host a member.
+func (d Dir) Join(r io.Reader) (name string, err error) {
+	if d.IsMember() {
+		return "", apierror.New(v1.FailExistsNode, "This host is already a member.").Because("%s exists", d.file(fileMember))
 	}
 	text, err := io.ReadAll(io.LimitReader(r, 1<<20))
 	var in invitation
@@ -108,52 +110,52 @@ func (f Folder) Join(r io.Reader) (name string, err error) {
 		err = json.Unmarshal(text, &in)
 	}
 	if err != nil || in.Identity.Name == "" {
-		return "", apierror.New(v1.APICallParseError, "This is no invitation.").Because("%v", err).
-			Fix("Pipe in what 'holdfast-controller member add NAME' prints on the host of another controller.")
+		return "", apierror.New(v1.APICallParseError, "The input is not a valid invitation.").Because("%v", err).
+			Fix("Provide the output of 'holdfast-controller member add NAME', run on another controller's host, on standard input.")
 	}
-	return in.Identity.Name, f.write(authority{certificate: in.Authority, key: in.AuthorityID}, in.Identity)
+	return in.Identity.Name, d.write(certAuthority{certificate: in.CACert, key: in.CAKey}, in.Identity)
 }
 
-// Member is one of the controllers that have the database.
+// Member is a controller that holds a replica of the database.
 type Member struct {
 	Name, URL string
-	// State is empty for one that takes part.
+	// State is empty for a healthy voting member.
 	State string
 }
 
 // List lists the members.
-func (f Folder) List(ctx context.Context) (out []Member, err error) {
-	err = f.ask(ctx, func(ctx context.Context, c *clientv3.Client) error {
+func (d Dir) List(ctx context.Context) (out []Member, err error) {
+	err = d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
 		r, err := c.MemberList(ctx)
 		if err != nil {
 			return err
 		}
 		for _, m := range r.Members {
-			x := Member{Name: m.Name, URL: m.PeerURLs[0]}
+			member := Member{Name: m.Name, URL: m.PeerURLs[0]}
 			switch {
 			case m.Name == "":
-				x.State = "invited"
+				member.State = "invited"
 			case m.IsLearner:
-				x.State = "copies the data"
-			case !f.answers(ctx, x.URL):
-				x.State = "does not answer"
+				member.State = "syncing"
+			case !d.isReachable(ctx, member.URL):
+				member.State = "unreachable"
 			}
-			out = append(out, x)
+			out = append(out, member)
 		}
 		return nil
 	})
 	return out, err
 }
 
-// Remove removes a member, by its name or address.
-func (f Folder) Remove(ctx context.Context, name string) error {
-	return f.ask(ctx, func(ctx context.Context, c *clientv3.Client) error {
+// Remove removes a member by name or address.
+func (d Dir) Remove(ctx context.Context, name string) error {
+	return d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
 		r, err := c.MemberList(ctx)
 		if err != nil {
 			return err
 		}
 		if len(r.Members) == 1 {
-			return apierror.New(v1.FailInvalidRequest, "This host is the only member.").Fix("'member dissolve' takes it back to the file of SQLite.")
+			return apierror.New(v1.FailInvalidRequest, "This host is the only member.").Fix("Use 'member dissolve' to move the database back to SQLite.")
 		}
 		for _, m := range r.Members {
 			if m.Name == name || slices.Contains(m.PeerURLs, urlOf(name)) {
@@ -161,52 +163,52 @@ func (f Folder) Remove(ctx context.Context, name string) error {
 				return err
 			}
 		}
-		return apierror.New(v1.FailNotFoundNode, "There is no controller named %s.", name).Fix("'member list' shows them; a host that has not joined yet goes by its HOST:PORT.")
+		return apierror.New(v1.FailNotFoundNode, "There is no controller named %s.", name).Fix("See 'member list'. Specify a host that has not joined yet by its HOST:PORT.")
 	})
 }
 
-// Alone lets this host go on where more than half of the members are lost for good. They must
-// never be started again.
-func (f Folder) Alone(ctx context.Context, log *slog.Logger) error {
-	s, err := f.open(ctx, log, true)
+// ForceNewCluster makes this host the only member, after more than half of the members were lost permanently.
+// The lost members must never be started again.
+func (d Dir) ForceNewCluster(ctx context.Context, log *slog.Logger) error {
+	s, err := d.open(ctx, log, true)
 	if err != nil {
 		return err
 	}
 	return s.Close()
 }
 
-func noMember() error {
-	return apierror.New(v1.FailNotFoundNode, "This host's controller is no member of several.").Fix("Begin with 'holdfast-controller member init'.")
+func notMemberError() error {
+	return apierror.New(v1.FailNotFoundNode, "The controller on this host is not a member of a high-availability cluster.").Fix("Run 'holdfast-controller member init' first.")
 }
 
-// asking bounds how long a question to the running controller may take.
-const asking = 15 * time.Second
+// clientTimeout limits how long a request to the running controller may take.
+const clientTimeout = 15 * time.Second
 
-// ask speaks to the member that runs on this host.
-func (f Folder) ask(ctx context.Context, do func(context.Context, *clientv3.Client) error) error {
-	if !f.Present() {
-		return noMember()
+// withClient calls fn with a client for the member that runs on this host.
+func (d Dir) withClient(ctx context.Context, fn func(context.Context, *clientv3.Client) error) error {
+	if !d.IsMember() {
+		return notMemberError()
 	}
-	if _, err := os.Stat(f.file(fileSocket)); err != nil {
-		return apierror.New(v1.FailNotConnected, "The controller on this host does not run.").Because("%v", err).Fix("Start it and repeat the command.")
+	if _, err := os.Stat(d.file(fileSocket)); err != nil {
+		return apierror.New(v1.FailNotConnected, "The controller on this host is not running.").Because("%v", err).Fix("Start it and run the command again.")
 	}
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{f.source().URL}, Logger: zap.NewNop()})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{d.source().URL}, Logger: zap.NewNop()})
 	if err != nil {
-		return fmt.Errorf("reach the controller on this host: %w", err)
+		return fmt.Errorf("cannot connect to the controller on this host: %w", err)
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, asking)
+	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
-	// Members that have just met are not trusted to stay for some seconds.
-	for err = do(ctx, c); errors.Is(err, rpctypes.ErrUnhealthy) && ctx.Err() == nil; err = do(ctx, c) {
+	// etcd considers a cluster unhealthy for a few seconds after a member has connected.
+	for err = fn(ctx, c); errors.Is(err, rpctypes.ErrUnhealthy) && ctx.Err() == nil; err = fn(ctx, c) {
 		select {
 		case <-time.After(500 * time.Millisecond):
 		case <-ctx.Done():
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, rpctypes.ErrUnhealthy) {
-		return apierror.New(v1.FailNotConnected, "The controllers do not agree on it.").Because("%v", err).
-			Fix("More than half of them must run and reach each other.")
+		return apierror.New(v1.FailNotConnected, "The controllers have no quorum.").Because("%v", err).
+			Fix("A majority of the controllers must be running and able to reach each other.")
 	}
 	return err
 }

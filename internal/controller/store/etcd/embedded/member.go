@@ -1,9 +1,8 @@
-// Package embedded keeps the controller's state in etcd that runs within the controllers
-// themselves: nothing has to be installed, and more than half of them have every change
-// before it counts.
+// Package embedded stores the controller's state in an etcd cluster that runs inside the controllers. Nothing
+// else has to be installed, and a change is committed only once a majority of the controllers have it.
 //
-// Invariant: members speak to each other by TLS with certificates of an authority of their
-// own; everything else goes through a socket in a folder that only root can enter.
+// Invariant: members communicate over TLS, with certificates from their own CA. All other access goes through
+// a socket in a directory that only root can access.
 package embedded
 
 import (
@@ -24,141 +23,145 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/controller/store/etcd"
 )
 
-// Port is where members reach each other.
+// Port is the TCP port on which members communicate.
 const Port = 3380
 
-// Files in a member's folder.
+// Files in a member's directory.
 const (
 	fileMember      = "member.json"
-	fileAuthority   = "ca.pem"
-	fileAuthorityID = "ca.key"
+	fileCACert      = "ca.pem"
+	fileCAKey       = "ca.key"
 	fileCertificate = "member.pem"
 	fileKey         = "member.key"
 	dirData         = "data"
 	fileSocket      = "socket"
 )
 
-// identity is who a member is; it is written once.
+// identity describes a member. It is written once.
 type identity struct {
 	Name string `json:"name"`
-	// URL is where other members reach it.
+	// URL is the address at which other members reach this member.
 	URL string `json:"url"`
-	// Others are the members that it joined, by their names; empty for the first.
+	// Others holds the URLs of the members that existed when this member joined, by name. It is empty for the
+	// first member.
 	Others map[string]string `json:"others,omitempty"`
 }
 
-// Folder is where a member keeps its part of the database.
-type Folder string
+// Dir is the directory in which a member stores its identity and its replica of the database.
+type Dir string
 
-func (f Folder) file(name string) string { return filepath.Join(string(f), name) }
+func (d Dir) file(name string) string { return filepath.Join(string(d), name) }
 
-// Present tells whether this host is a member.
-func (f Folder) Present() bool {
-	_, err := os.Stat(f.file(fileMember))
+// IsMember reports whether this host is a member.
+func (d Dir) IsMember() bool {
+	_, err := os.Stat(d.file(fileMember))
 	return err == nil
 }
 
-func (f Folder) identity() (id identity, err error) {
-	text, err := os.ReadFile(f.file(fileMember))
+func (d Dir) identity() (id identity, err error) {
+	text, err := os.ReadFile(d.file(fileMember))
 	if err == nil {
 		err = json.Unmarshal(text, &id)
 	}
 	if err != nil {
-		return id, fmt.Errorf("read who this member is: %w", err)
+		return id, fmt.Errorf("cannot read the member's identity: %w", err)
 	}
 	return id, nil
 }
 
-// Store is the database with the server that runs for it.
+// Store is the database together with its embedded etcd server.
 type Store struct {
 	*etcd.DB
 	server *embed.Etcd
-	end    context.CancelFunc
+	cancel context.CancelFunc
 }
 
 var _ store.Shared = (*Store)(nil)
 
-// Open starts this host's member. It waits for as many others as are needed.
-func (f Folder) Open(ctx context.Context, log *slog.Logger) (*Store, error) {
-	return f.open(ctx, log, false)
+// Open starts this host's member and waits until the cluster has a quorum.
+func (d Dir) Open(ctx context.Context, log *slog.Logger) (*Store, error) {
+	return d.open(ctx, log, false)
 }
 
-func (f Folder) open(ctx context.Context, log *slog.Logger, alone bool) (*Store, error) {
-	server, err := f.start(ctx, log, alone)
-	// Another member may have been invited since the list was read.
-	for tries := 0; err != nil && !f.began() && tries < 10 && ctx.Err() == nil; tries++ {
+func (d Dir) open(ctx context.Context, log *slog.Logger, forceNew bool) (*Store, error) {
+	server, err := d.start(ctx, log, forceNew)
+	// Retry a first start, because another member may have been invited since the member list was read.
+	for tries := 0; err != nil && tries < 10; tries++ {
+		if d.hasStarted() || ctx.Err() != nil {
+			break
+		}
 		select {
 		case <-time.After(500 * time.Millisecond):
 		case <-ctx.Done():
 		}
-		server, err = f.start(ctx, log, alone)
+		server, err = d.start(ctx, log, forceNew)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := f.ready(ctx, server, log); err != nil {
+	if err := d.waitReady(ctx, server, log); err != nil {
 		server.Close()
 		return nil, err
 	}
-	db, err := etcd.Open(ctx, f.source(), log)
+	db, err := etcd.Open(ctx, d.source(), log)
 	if err != nil {
 		server.Close()
 		return nil, err
 	}
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
-	s := &Store{DB: db, server: server, end: end}
-	go s.watch(life, log)
-	go s.promote(life, f)
+	bgCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s := &Store{DB: db, server: server, cancel: cancel}
+	go s.watch(bgCtx, log)
+	go s.promote(bgCtx, d)
 	return s, nil
 }
 
-func (f Folder) start(ctx context.Context, log *slog.Logger, alone bool) (*embed.Etcd, error) {
-	cfg, err := f.config(ctx, log)
+func (d Dir) start(ctx context.Context, log *slog.Logger, forceNew bool) (*embed.Etcd, error) {
+	cfg, err := d.config(ctx, log)
 	if err != nil {
 		return nil, err
 	}
-	cfg.ForceNewCluster = alone
-	if c, err := new(net.Dialer).DialContext(ctx, "unix", f.file(fileSocket)); err == nil {
-		return nil, errors.Join(errors.New("a controller runs on this host; stop it first"), c.Close())
+	cfg.ForceNewCluster = forceNew
+	if c, err := new(net.Dialer).DialContext(ctx, "unix", d.file(fileSocket)); err == nil {
+		return nil, errors.Join(errors.New("a controller is running on this host; stop it first"), c.Close())
 	}
-	// A socket that a dead process has left would be in the way.
-	if err := os.Remove(f.file(fileSocket)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("remove the old socket: %w", err)
+	// A stale socket from a dead process would prevent the server from listening.
+	if err := os.Remove(d.file(fileSocket)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("cannot remove the stale socket: %w", err)
 	}
 	server, err := embed.StartEtcd(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("start this host's part of the database: %w", err)
+		return nil, fmt.Errorf("cannot start the embedded etcd server: %w", err)
 	}
 	return server, nil
 }
 
-// Connect uses the database of the controller that runs on this host; running is false where
-// none does.
-func (f Folder) Connect(ctx context.Context, log *slog.Logger) (db *etcd.DB, running bool, err error) {
-	c, err := new(net.Dialer).DialContext(ctx, "unix", f.file(fileSocket))
+// Connect connects to the database of the controller that runs on this host. If no controller is running, it
+// returns running == false.
+func (d Dir) Connect(ctx context.Context, log *slog.Logger) (db *etcd.DB, running bool, err error) {
+	c, err := new(net.Dialer).DialContext(ctx, "unix", d.file(fileSocket))
 	if err != nil {
 		return nil, false, nil
 	}
 	if err := c.Close(); err != nil {
-		return nil, true, fmt.Errorf("reach the controller on this host: %w", err)
+		return nil, true, fmt.Errorf("cannot connect to the controller on this host: %w", err)
 	}
-	db, err = etcd.Open(ctx, f.source(), log)
+	db, err = etcd.Open(ctx, d.source(), log)
 	return db, true, err
 }
 
-// source leads to this host's member.
-func (f Folder) source() store.Source { return store.Source{URL: "unix://" + f.file(fileSocket)} }
+// source returns the address of this host's member.
+func (d Dir) source() store.Source { return store.Source{URL: "unix://" + d.file(fileSocket)} }
 
-// complain is how often the log says what a member waits for.
-const complain = 15 * time.Second
+// waitLogInterval is how often a member logs that it is waiting for a quorum.
+const waitLogInterval = 15 * time.Second
 
-// ready waits until the member can answer.
-func (f Folder) ready(ctx context.Context, server *embed.Etcd, log *slog.Logger) error {
-	t := time.NewTicker(complain)
+// waitReady waits until the member can serve requests.
+func (d Dir) waitReady(ctx context.Context, server *embed.Etcd, log *slog.Logger) error {
+	t := time.NewTicker(waitLogInterval)
 	defer t.Stop()
 	ready := server.Server.ReadyNotify()
-	look := time.NewTicker(100 * time.Millisecond)
-	defer look.Stop()
+	poll := time.NewTicker(100 * time.Millisecond)
+	defer poll.Stop()
 	for {
 		select {
 		case <-ready:
@@ -168,15 +171,15 @@ func (f Folder) ready(ctx context.Context, server *embed.Etcd, log *slog.Logger)
 			case <-server.Server.StoppingNotify():
 				return errRemoved
 			default:
-				return fmt.Errorf("run this host's part of the database: %w", err)
+				return fmt.Errorf("the embedded etcd server failed: %w", err)
 			}
 		case <-server.Server.StopNotify():
 			return errRemoved
 		case <-t.C:
-			log.Warn("the database waits for other controllers: more than half of them are needed")
+			log.Warn("waiting for a majority of the controllers")
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-look.C:
+		case <-poll.C:
 		}
 		if ready == nil && !server.Server.IsLearner() {
 			return nil
@@ -184,15 +187,15 @@ func (f Folder) ready(ctx context.Context, server *embed.Etcd, log *slog.Logger)
 	}
 }
 
-var errRemoved = errors.New("this host was removed from the controllers; to add it again, remove its folder and use 'member join'")
+var errRemoved = errors.New("this host was removed from the controller cluster; to add it again, delete its member directory and run 'member join'")
 
-// watch says why the database has ended before it was closed.
+// watch logs an error if the server stops before the store is closed.
 func (s *Store) watch(ctx context.Context, log *slog.Logger) {
 	select {
 	case <-ctx.Done():
 	case <-s.server.Server.StopNotify():
 		if ctx.Err() == nil {
-			log.Error("this host's part of the database has ended", "err", errRemoved)
+			log.Error("embedded etcd server stopped", "err", errRemoved)
 		}
 	}
 }
@@ -209,29 +212,29 @@ func (s *Store) Members() (self string, all []string) {
 
 // Close closes the database and stops the server.
 func (s *Store) Close() error {
-	s.end()
+	s.cancel()
 	err := s.DB.Close()
 	s.server.Close()
 	return err
 }
 
-func (f Folder) config(ctx context.Context, log *slog.Logger) (*embed.Config, error) {
-	id, err := f.identity()
+func (d Dir) config(ctx context.Context, log *slog.Logger) (*embed.Config, error) {
+	id, err := d.identity()
 	if err != nil {
 		return nil, err
 	}
-	at, err := url.Parse(id.URL)
+	peerURL, err := url.Parse(id.URL)
 	if err != nil {
-		return nil, fmt.Errorf("read the member's address: %w", err)
+		return nil, fmt.Errorf("cannot parse the member's address: %w", err)
 	}
 	c := embed.NewConfig()
-	c.Name, c.Dir = id.Name, f.file(dirData)
-	c.AdvertisePeerUrls = []url.URL{*at}
-	c.ListenPeerUrls = []url.URL{{Scheme: "https", Host: listenOn(at.Host)}}
-	socket := url.URL{Scheme: "unix", Path: f.file(fileSocket)}
+	c.Name, c.Dir = id.Name, d.file(dirData)
+	c.AdvertisePeerUrls = []url.URL{*peerURL}
+	c.ListenPeerUrls = []url.URL{{Scheme: "https", Host: listenAddress(peerURL.Host)}}
+	socket := url.URL{Scheme: "unix", Path: d.file(fileSocket)}
 	c.ListenClientUrls, c.AdvertiseClientUrls = []url.URL{socket}, []url.URL{socket}
-	c.PeerTLSInfo = f.peerTLS()
-	others, err := f.present(ctx, id)
+	c.PeerTLSInfo = d.peerTLS()
+	others, err := d.currentPeers(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -243,13 +246,13 @@ func (f Folder) config(ctx context.Context, log *slog.Logger) (*embed.Config, er
 	c.MaxTxnOps, c.MaxRequestBytes, c.QuotaBackendBytes = 1<<16, 64<<20, 8<<30
 	c.MaxLearners = 4
 	c.EnableGRPCGateway = false
-	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zapTo(log))
+	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(newZapLogger(log))
 	return c, nil
 }
 
-// listenOn is the address to listen on for one that others use: an address of this host
-// stays, and a name stands for all of them.
-func listenOn(hostport string) string {
+// listenAddress returns the address to listen on for an advertised address. An IP address is used as is; a
+// host name means all addresses of this host.
+func listenAddress(hostport string) string {
 	host, port, err := net.SplitHostPort(hostport)
 	if err == nil && net.ParseIP(host) != nil {
 		return hostport

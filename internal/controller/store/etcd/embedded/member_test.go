@@ -15,20 +15,23 @@ import (
 	"github.com/holdfast-storage/holdfast/test/dbserver"
 )
 
-// folder is short: the path of a socket has little room.
-func folder(t testing.TB) Folder {
+// tempDir returns a directory with a short path, because the length of a socket path is limited.
+func tempDir(t testing.TB) Dir {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("etcd servers are not started with -short")
+	}
 	dir, err := os.MkdirTemp("", "member-")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return Folder(dir)
+	return Dir(dir)
 }
 
-func mustOpen(t testing.TB, f Folder) *Store {
+func mustOpen(t testing.TB, dir Dir) *Store {
 	t.Helper()
-	s, err := f.Open(t.Context(), slog.New(slog.DiscardHandler))
+	s, err := dir.Open(t.Context(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -36,16 +39,16 @@ func mustOpen(t testing.TB, f Folder) *Store {
 }
 
 func TestStore(t *testing.T) {
-	f := folder(t)
-	if err := f.Create("one", dbserver.FreeAddr(t)); err != nil {
+	dir := tempDir(t)
+	if err := dir.Create("one", dbserver.FreeAddr(t)); err != nil {
 		t.Fatal(err)
 	}
-	defer mustOpen(t, f).Close()
+	defer mustOpen(t, dir).Close()
 	storetest.Run(t, func(t *testing.T) (store.Store, func() store.Store) {
-		from := f.source()
-		from.Prefix = t.Name()
+		src := dir.source()
+		src.Prefix = t.Name()
 		open := func() *etcd.DB {
-			d, err := etcd.Open(t.Context(), from, slog.New(slog.DiscardHandler))
+			d, err := etcd.Open(t.Context(), src, slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -56,9 +59,9 @@ func TestStore(t *testing.T) {
 	})
 }
 
-// TestGrowAndShrink goes from one member to three and back, with writes all the time.
+// TestGrowAndShrink grows a cluster from one member to three and shrinks it again, with writes at every step.
 func TestGrowAndShrink(t *testing.T) {
-	first := folder(t)
+	first := tempDir(t)
 	if err := first.Create("one", dbserver.FreeAddr(t)); err != nil {
 		t.Fatal(err)
 	}
@@ -76,40 +79,40 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 	}
 	write(one)
-	open, folders, invitations := map[string]*Store{}, map[string]Folder{}, map[string]string{}
+	open, dirs, invitations := map[string]*Store{}, map[string]Dir{}, map[string]string{}
 	for _, name := range []string{"two", "three"} {
 		address := dbserver.FreeAddr(t)
-		for range 2 { // an invitation that got lost is asked for again
+		for range 2 { // a lost invitation can be requested again
 			if invitations[name], err = first.Invite(t.Context(), name, address); err != nil {
 				t.Fatal(err)
 			}
 		}
-		write(one) // a member that has not joined yet is needed for nothing
+		write(one) // a member that has not joined does not count toward the quorum
 	}
 	for name, invitation := range invitations {
-		f := folder(t)
-		if joined, err := f.Join(strings.NewReader(invitation + "\n")); err != nil || joined != name {
+		dir := tempDir(t)
+		if joined, err := dir.Join(strings.NewReader(invitation + "\n")); err != nil || joined != name {
 			t.Fatalf("joined as %q, %v", joined, err)
 		}
-		open[name], folders[name] = mustOpen(t, f), f
+		open[name], dirs[name] = mustOpen(t, dir), dir
 		write(open[name])
 	}
 	list, err := first.List(t.Context())
 	if err != nil || len(list) != 3 || list[0].State+list[1].State+list[2].State != "" {
 		t.Errorf("members are %+v, %v", list, err)
 	}
-	if err := open["two"].Close(); err != nil { // as if it died
+	if err := open["two"].Close(); err != nil { // simulate a crash
 		t.Fatal(err)
 	}
 	write(open["three"])
-	if list, err := first.List(t.Context()); err != nil || !slices.ContainsFunc(list, func(m Member) bool { return m.Name == "two" && m.State == "does not answer" }) {
+	if list, err := first.List(t.Context()); err != nil || !slices.ContainsFunc(list, func(m Member) bool { return m.Name == "two" && m.State == "unreachable" }) {
 		t.Errorf("members are %+v, %v", list, err)
 	}
 	if err := first.Remove(t.Context(), "two"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := folders["two"].Open(t.Context(), slog.New(slog.DiscardHandler)); !errors.Is(err, errRemoved) {
-		t.Errorf("the start of a removed member gives %v", err)
+	if _, err := dirs["two"].Open(t.Context(), slog.New(slog.DiscardHandler)); !errors.Is(err, errRemoved) {
+		t.Errorf("starting a removed member returned %v", err)
 	}
 	if err := first.Remove(t.Context(), "three"); err != nil {
 		t.Fatal(err)
@@ -121,16 +124,16 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 }
 
-func TestNoInvitation(t *testing.T) {
-	f := folder(t)
-	if _, err := f.Join(strings.NewReader("hello")); err == nil || f.Present() {
-		t.Errorf("joined with nothing: %v", err)
+func TestJoinRejectsInvalidInvitation(t *testing.T) {
+	dir := tempDir(t)
+	if _, err := dir.Join(strings.NewReader("hello")); err == nil || dir.IsMember() {
+		t.Errorf("joined without a valid invitation: %v", err)
 	}
 }
 
-// BenchmarkMembers has every change on the disks of one and of three members.
+// BenchmarkMembers measures clusters of one and of three members.
 func BenchmarkMembers(b *testing.B) {
-	first := folder(b)
+	first := tempDir(b)
 	if err := first.Create("one", dbserver.FreeAddr(b)); err != nil {
 		b.Fatal(err)
 	}
@@ -142,16 +145,16 @@ func BenchmarkMembers(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		f := folder(b)
-		if _, err := f.Join(strings.NewReader(invitation)); err != nil {
+		dir := tempDir(b)
+		if _, err := dir.Join(strings.NewReader(invitation)); err != nil {
 			b.Fatal(err)
 		}
-		s := mustOpen(b, f)
+		s := mustOpen(b, dir)
 		b.Cleanup(func() { _ = s.Close() })
 	}
-	from := first.source()
-	from.Prefix = "three"
-	db, err := etcd.Open(b.Context(), from, slog.New(slog.DiscardHandler))
+	src := first.source()
+	src.Prefix = "three"
+	db, err := etcd.Open(b.Context(), src, slog.New(slog.DiscardHandler))
 	if err != nil {
 		b.Fatal(err)
 	}

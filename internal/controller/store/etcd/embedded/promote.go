@@ -8,17 +8,17 @@ import (
 	"go.uber.org/zap"
 )
 
-// promoteEvery is how often members look for new ones that have all the data.
-const promoteEvery = 2 * time.Second
+// promoteInterval is how often a member checks for learners that have caught up.
+const promoteInterval = 2 * time.Second
 
-// promote gives new members their vote as soon as they have the data.
-func (s *Store) promote(ctx context.Context, f Folder) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{f.source().URL}, Logger: zap.NewNop()})
+// promote promotes learners to voting members as soon as they have all the data.
+func (s *Store) promote(ctx context.Context, dir Dir) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{dir.source().URL}, Logger: zap.NewNop()})
 	if err != nil {
-		return // the next controller does it
+		return // another controller will do it
 	}
 	defer c.Close()
-	t := time.NewTicker(promoteEvery)
+	t := time.NewTicker(promoteInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -26,12 +26,12 @@ func (s *Store) promote(ctx context.Context, f Folder) {
 			return
 		case <-t.C:
 		}
-		// The list of this host's member costs no question to others.
+		// Reading the local member list needs no request to other members.
 		for _, m := range s.server.Server.Cluster().Members() {
 			if m.IsLearner && m.Name != "" {
-				// One that is not ready yet is refused, and tried again.
-				call, cancel := context.WithTimeout(ctx, promoteEvery)
-				_, _ = c.MemberPromote(call, uint64(m.ID))
+				// Promoting a learner that has not caught up fails, and is retried at the next tick.
+				reqCtx, cancel := context.WithTimeout(ctx, promoteInterval)
+				_, _ = c.MemberPromote(reqCtx, uint64(m.ID))
 				cancel()
 			}
 		}

@@ -8,27 +8,28 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// zapTo lets the server's errors appear in the controller's log.
-func zapTo(log *slog.Logger) *zap.Logger { return zap.New(bridge{log: log}) }
+// newZapLogger returns a logger that forwards the etcd server's errors to the controller's log.
+func newZapLogger(log *slog.Logger) *zap.Logger { return zap.New(bridge{log: log}) }
 
-// bridge is a core of zap's that writes to slog.
+// bridge is a zapcore.Core that writes to slog.
 type bridge struct {
 	log    *slog.Logger
 	fields []zapcore.Field
 }
 
-// Enabled tells whether a level is of interest: what the server warns of, it tries again.
+// Enabled reports whether a level is logged. Warnings are logged only for debugging, because the server
+// retries the operations that it warns about.
 func (b bridge) Enabled(l zapcore.Level) bool {
 	return l >= zapcore.ErrorLevel || b.log.Enabled(context.Background(), slog.LevelDebug) && l >= zapcore.WarnLevel
 }
 
-// With adds fields.
+// With implements zapcore.Core.
 func (b bridge) With(f []zapcore.Field) zapcore.Core {
 	b.fields = append(b.fields[:len(b.fields):len(b.fields)], f...)
 	return b
 }
 
-// Check adds the core to those that write an entry.
+// Check implements zapcore.Core.
 func (b bridge) Check(e zapcore.Entry, c *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	if b.Enabled(e.Level) {
 		return c.AddCore(e, b)
@@ -36,11 +37,11 @@ func (b bridge) Check(e zapcore.Entry, c *zapcore.CheckedEntry) *zapcore.Checked
 	return c
 }
 
-// Write writes an entry.
+// Write implements zapcore.Core.
 func (b bridge) Write(e zapcore.Entry, f []zapcore.Field) error {
 	switch e.Message {
 	case "failed to update storage version", "bootstrap failed":
-		return nil // a new member does the one a moment later; the other is an error of the start
+		return nil // the first resolves shortly on a new member; StartEtcd returns the second
 	}
 	enc := zapcore.NewMapObjectEncoder()
 	for _, x := range append(b.fields[:len(b.fields):len(b.fields)], f...) {
@@ -54,5 +55,5 @@ func (b bridge) Write(e zapcore.Entry, f []zapcore.Field) error {
 	return nil
 }
 
-// Sync does nothing: entries are written at once.
+// Sync does nothing, because entries are not buffered.
 func (bridge) Sync() error { return nil }

@@ -1,17 +1,17 @@
-// Keys, the search as one types, and the selection of whole lists. Without this script the
-// same is there by links, buttons and the page of the search.
+// Implements keyboard shortcuts, search suggestions and the "select all" checkbox. Without this script, all
+// functions remain available through links, buttons and the search page.
 "use strict";
-const find = document.querySelector(".search input"), found = document.getElementById("found");
-let leader = false, wait;
+const searchInput = document.querySelector(".search input"), suggestions = document.getElementById("suggestions");
+let afterG = false, debounceTimer;
 
-function row(step) {
-  const rows = [...document.querySelectorAll("tbody .name a")], at = rows.indexOf(document.activeElement);
-  rows[Math.max(0, Math.min(rows.length - 1, at + step))]?.focus();
+function focusRow(step) {
+  const rows = [...document.querySelectorAll("tbody .name a")], current = rows.indexOf(document.activeElement);
+  rows[Math.max(0, Math.min(rows.length - 1, current + step))]?.focus();
 }
 
 const keys = {
-  j: () => row(1),
-  k: () => row(-1),
+  j: () => focusRow(1),
+  k: () => focusRow(-1),
   x: () => document.activeElement.closest("tr")?.querySelector(".pick input")?.click(),
   "?": () => document.getElementById("keys").showModal(),
 };
@@ -20,13 +20,13 @@ const pages = { o: "/", v: "/volumes", n: "/nodes", s: "/storage", g: "/groups",
 document.addEventListener("keydown", (e) => {
   const typing = /^(INPUT|SELECT|TEXTAREA)$/.test(e.target.nodeName) && e.target.type !== "checkbox";
   if (e.key === "Escape" && typing) {
-    found.hidden = true;
+    suggestions.hidden = true;
     return e.target.blur();
   }
   const search = e.key === "k" && (e.ctrlKey || e.metaKey);
   if (!search && (typing || e.ctrlKey || e.metaKey || e.altKey)) return;
   const field = document.querySelector(`[data-key="${search ? "/" : CSS.escape(e.key)}"]`);
-  if (leader && pages[e.key]) {
+  if (afterG && pages[e.key]) {
     location.href = pages[e.key];
   } else if (field) {
     field.focus();
@@ -35,31 +35,31 @@ document.addEventListener("keydown", (e) => {
   } else {
     keys[e.key]?.();
   }
-  leader = e.key === "g" && !leader;
+  afterG = e.key === "g" && !afterG;
 });
 
-// The hits of the search's own page, below the field.
+// suggest shows the results of the search page below the search field.
 async function suggest() {
-  const text = find.value.trim();
-  const answer = text && (await fetch("/search?q=" + encodeURIComponent(text)).catch(() => null));
-  if (text !== find.value.trim()) return;
-  const hits = answer?.ok && new DOMParser().parseFromString(await answer.text(), "text/html").querySelector(".hits");
-  found.replaceChildren(...(hits ? [hits] : []));
-  found.hidden = !hits;
+  const text = searchInput.value.trim();
+  const response = text && (await fetch("/search?q=" + encodeURIComponent(text)).catch(() => null));
+  if (text !== searchInput.value.trim()) return;
+  const hits = response?.ok && new DOMParser().parseFromString(await response.text(), "text/html").querySelector(".hits");
+  suggestions.replaceChildren(...(hits ? [hits] : []));
+  suggestions.hidden = !hits;
 }
 
-find.addEventListener("input", () => {
-  clearTimeout(wait);
-  wait = setTimeout(suggest, 150);
+searchInput.addEventListener("input", () => {
+  clearTimeout(debounceTimer);
+  debounceTimer = setTimeout(suggest, 150);
 });
-find.form.addEventListener("keydown", (e) => {
-  const step = { ArrowDown: 1, ArrowUp: -1 }[e.key], stops = [find, ...found.querySelectorAll("a")];
-  if (!step || found.hidden) return;
+searchInput.form.addEventListener("keydown", (e) => {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[e.key], targets = [searchInput, ...suggestions.querySelectorAll("a")];
+  if (!step || suggestions.hidden) return;
   e.preventDefault();
-  stops[(stops.indexOf(document.activeElement) + step + stops.length) % stops.length].focus();
+  targets[(targets.indexOf(document.activeElement) + step + targets.length) % targets.length].focus();
 });
 document.addEventListener("focusin", (e) => {
-  if (!find.form.contains(e.target)) found.hidden = true;
+  if (!searchInput.form.contains(e.target)) suggestions.hidden = true;
 });
 
 document.addEventListener("change", (e) => {

@@ -1,0 +1,143 @@
+package adopt_test
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/adopt"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// sampleExport returns the LINSTOR export used by the tests. HOLDFAST_LINSTOR_EXPORT selects a different
+// file.
+func sampleExport(t *testing.T) []byte {
+	t.Helper()
+	data, err := os.ReadFile(cmp.Or(os.Getenv("HOLDFAST_LINSTOR_EXPORT"), "testdata/linstor-1.33.3.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// rowsOf returns the rows of all tables as sorted text. Layer IDs are arbitrary, so they are replaced by a
+// description of the layer.
+func rowsOf(t *testing.T, data []byte) map[string][]string {
+	t.Helper()
+	var d struct {
+		Tables []struct {
+			Name string
+			Data []map[string]any
+		}
+	}
+	if err := json.Unmarshal(data, &d); err != nil {
+		t.Fatal(err)
+	}
+	layers := map[any]string{}
+	for _, table := range d.Tables {
+		for _, r := range table.Data {
+			if table.Name == "LAYER_RESOURCE_IDS" {
+				layers[r["layer_resource_id"]] = fmt.Sprint(r["node_name"], r["resource_name"], r["snapshot_name"], r["layer_resource_kind"], r["layer_resource_suffix"])
+			}
+		}
+	}
+	out := map[string][]string{}
+	for _, table := range d.Tables {
+		for _, r := range table.Data {
+			for _, k := range []string{"layer_resource_id", "layer_resource_parent_id"} {
+				if id, ok := r[k]; ok {
+					r[k] = layers[id]
+				}
+			}
+			normalizeFlags(table.Name, r)
+			var columns []string
+			for _, k := range slices.Sorted(maps.Keys(r)) {
+				columns = append(columns, fmt.Sprintf("%s=%v", k, r[k]))
+			}
+			out[table.Name] = append(out[table.Name], strings.Join(columns, " "))
+		}
+		slices.Sort(out[table.Name])
+	}
+	return out
+}
+
+// normalizeFlags removes the traces of operations that LINSTOR had in progress from a row.
+func normalizeFlags(table string, r map[string]any) {
+	const deleting, evicted, initialized = 1 << 1, 1 << 18, 1 << 7
+	switch flags, _ := r["resource_flags"].(float64); table {
+	case "RESOURCES":
+		r["resource_flags"] = int(flags) &^ (deleting | evicted)
+	case "RESOURCE_DEFINITIONS":
+		if r["snapshot_name"] == "" {
+			r["resource_flags"] = 0
+		}
+	case "VOLUMES":
+		r["vlm_flags"] = 0
+	case "LAYER_DRBD_RESOURCES":
+		r["flags"] = int(r["flags"].(float64)) | initialized
+	}
+}
+
+// TestExportRoundTrip checks that adopting a cluster and exporting it again yields the original tables,
+// except for operations that LINSTOR had in progress.
+func TestExportRoundTrip(t *testing.T) {
+	w, _ := adoptFixture(t)
+	original := sampleExport(t)
+	var out bytes.Buffer
+	uuidCount := 0
+	env := adopt.Env{Now: time.Unix(1800000000, 0), Crypt: w.Crypt(), NewUUID: func() string { uuidCount++; return fmt.Sprint("new-", uuidCount) }}
+	findings, err := adopt.Export(w, bytes.NewReader(original), env, &out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range findings {
+		t.Error("finding:", f)
+	}
+	want, got := rowsOf(t, original), rowsOf(t, out.Bytes())
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		for _, r := range want[name] {
+			// A volume without replicas has no passphrase to preserve.
+			if !slices.Contains(got[name], r) && !strings.HasSuffix(r, "props_instance=/VLM_DFNS/OLD-CRYPT/0") {
+				t.Errorf("%s is missing row %s", name, r)
+			}
+		}
+		for _, r := range got[name] {
+			if !slices.Contains(want[name], r) {
+				t.Errorf("%s has unexpected row %s", name, r)
+			}
+		}
+	}
+}
+
+// TestExportIncludesChanges checks that deleting the last remote is exported, that a LINSTOR token survives
+// the round trip, and that a reader token does not become an unrestricted token.
+func TestExportIncludesChanges(t *testing.T) {
+	original := regexp.MustCompile(`"tables"\s*:\s*\[`).ReplaceAll(sampleExport(t), []byte(`$0{"name":"AUTH_TOKENS","data":[
+		{"id":7,"token_hash":"ab12","description":"csi","is_active":true,"created_at":1000,"expires_at":9000,"ip_filter":"10.0.0.1","is_user_token":false}]},`))
+	d, err := adopt.Read(bytes.NewReader(original))
+	tx := mustConvert(t, d, err)
+	token, ok := tx.TokenOf("ab12")
+	expiresOnTime := ok && token.Valid(time.Unix(8, 0)) && !token.Valid(time.Unix(9, 0))
+	if !expiresOnTime || token.Address != "10.0.0.1" {
+		t.Errorf("imported token = %+v", token)
+	}
+	tx.AddToken(&model.Token{Hash: "cd34", Description: "dashboard", Role: "reader"})
+	tx.DeleteRemote("offsite")
+	var out bytes.Buffer
+	findings, err := adopt.Export(tx.World, bytes.NewReader(original), adopt.Env{Crypt: tx.Crypt()}, &out)
+	if err != nil || len(findings) != 1 || !strings.Contains(findings[0].Object, "dashboard") {
+		t.Errorf("findings: %v, %v", findings, err)
+	}
+	got := rowsOf(t, out.Bytes())
+	if len(got["S3_REMOTES"]) > 0 || !slices.Equal(got["AUTH_TOKENS"], rowsOf(t, original)["AUTH_TOKENS"]) {
+		t.Errorf("remotes: %q\ntokens: %q", got["S3_REMOTES"], got["AUTH_TOKENS"])
+	}
+}

@@ -1,0 +1,218 @@
+package adopt
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// Additional flag bits in LINSTOR's tables.
+const (
+	resourceDRBDDiskless = 1 << 8
+	layerDiskless        = 1 << 2
+	layerInitialized     = 1 << 7
+)
+
+// The DRBD activity log geometry that LINSTOR uses for every resource.
+const (
+	alStripes    = 1
+	alStripeSize = 32
+)
+
+func (e *exporter) definitions() {
+	for d := range e.w.Definitions.All {
+		object := describe("resource definition", d.Name)
+		if d.Deleting != nil {
+			e.addFinding(object, "it is being deleted; it is exported as a regular resource definition", "Delete it again in LINSTOR.")
+		}
+		r := row{"uuid": d.UUID, "resource_name": key(d.Name), "snapshot_name": "", "resource_dsp_name": d.Name, "snapshot_dsp_name": "", "resource_flags": 0,
+			"layer_stack": jsonText(d.Stack), "resource_group_name": key(d.Group), "resource_external_name": nil}
+		if d.ExternalName != "" {
+			r["resource_external_name"] = base64.StdEncoding.EncodeToString([]byte(d.ExternalName))
+		}
+		e.put("RESOURCE_DEFINITIONS", []string{"resource_name", "snapshot_name"}, r)
+		e.setProps("/RSC_DFNS/"+key(d.Name), object, d.Props)
+		e.paths = append(e.paths, "/resourcedefinitions/"+key(d.Name))
+		for _, v := range d.Volumes {
+			flags := 0
+			for bit, set := range map[int]bool{volumeGross: v.Gross, volumeEncrypted: v.Encrypted, volumeInitialized: v.Initialized} {
+				if set {
+					flags |= bit
+				}
+			}
+			e.put("VOLUME_DEFINITIONS", []string{"resource_name", "snapshot_name", "vlm_nr"},
+				row{"uuid": v.UUID, "resource_name": key(d.Name), "snapshot_name": "", "vlm_nr": v.Number, "vlm_size": v.SizeKiB, "vlm_flags": flags})
+			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)
+			e.setProps(path, object, trimGeneration(v.Props))
+			if sealed := e.passphrase(d.Name, v.Number); v.Encrypted && sealed != "" {
+				e.setRawProp(path, keyPassphrase, sealed)
+			}
+		}
+		if d.DRBD.Secret != "" || d.DRBD.Port > 0 {
+			e.drbdDefinition(d, "", d.DRBD.Secret)
+		}
+	}
+}
+
+// keyPassphrase is the property in which LINSTOR stores the encrypted passphrase of an encrypted volume
+// definition, in addition to storing it with each volume. LINSTOR needs it to restore snapshots.
+const keyPassphrase = "CryptPasswd"
+
+// passphrase returns the passphrase of a volume as stored with its replicas, encrypted with the master key.
+func (e *exporter) passphrase(definition string, number int) string {
+	for r := range e.w.Resources.Under(definition) {
+		for _, v := range r.Volumes {
+			if v.Number == number && v.Key != "" {
+				return v.Key
+			}
+		}
+	}
+	return ""
+}
+
+// trimGeneration strips the leading zeros from the DRBD generation identifier in props, as LINSTOR does.
+func trimGeneration(props map[string]string) map[string]string {
+	const generation = "DrbdCurrentGi"
+	if props[generation] == "" {
+		return props
+	}
+	out := map[string]string{}
+	for k, v := range props {
+		out[k] = v
+	}
+	out[generation] = strings.TrimLeft(out[generation], "0")
+	return out
+}
+
+// drbdDefinition exports the DRBD settings of a resource definition or of one of its snapshots. A snapshot
+// has no secret.
+func (e *exporter) drbdDefinition(d *model.Definition, snapshot, secret string) {
+	slots, transport := d.DRBD.PeerSlots, d.DRBD.Transport
+	if slots == 0 {
+		slots = defaultPeerSlots
+	}
+	if transport == "" {
+		transport = "IP"
+	}
+	r := row{"resource_name": key(d.Name), "resource_name_suffix": "", "snapshot_name": snapshot, "peer_slots": slots, "al_stripes": alStripes, "al_stripe_size": alStripeSize,
+		"tcp_port": nil, "transport_type": transport, "secret": nullIfZero(secret)}
+	if snapshot == "" {
+		r["tcp_port"] = nullIfZero(d.DRBD.Port)
+	}
+	e.put("LAYER_DRBD_RESOURCE_DEFINITIONS", []string{"resource_name", "snapshot_name"}, r)
+	for _, v := range d.Volumes {
+		vr := row{"resource_name": key(d.Name), "resource_name_suffix": "", "snapshot_name": snapshot, "vlm_nr": v.Number, "vlm_minor_nr": nil}
+		if snapshot == "" && v.Minor >= 0 {
+			vr["vlm_minor_nr"] = v.Minor
+		}
+		e.put("LAYER_DRBD_VOLUME_DEFINITIONS", []string{"resource_name", "snapshot_name", "vlm_nr"}, vr)
+	}
+}
+
+func (e *exporter) replicas() {
+	for r := range e.w.Resources.All {
+		object := describe("resource", r.Definition) + " on " + describe("node", r.Node)
+		if r.Deleting != nil {
+			e.addFinding(object, "it is being deleted; it is exported as a regular replica", "Delete it again in LINSTOR.")
+		}
+		flags := map[model.DisklessKind]int{model.DRBDDiskless: resourceDiskless | resourceDRBDDiskless, model.Tiebreaker: resourceDiskless | resourceDRBDDiskless | resourceTiebreaker,
+			model.NVMeInitiator: resourceDiskless | resourceNVMeInitiator}[r.Diskless]
+		if r.Inactive {
+			flags |= resourceInactive
+		}
+		loc := location{node: key(r.Node), resource: key(r.Definition)}
+		e.resource(loc, r.UUID, flags, r.Created)
+		e.setProps("/RSCS/"+loc.node+"/"+loc.resource, object, r.Props)
+		e.paths = append(e.paths, "/resources/"+loc.node+"/"+loc.resource)
+		for _, v := range r.Volumes {
+			e.put("VOLUMES", []string{"node_name", "resource_name", "snapshot_name", "vlm_nr"},
+				row{"uuid": v.UUID, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": "", "vlm_nr": v.Number, "vlm_flags": 0})
+			e.setProps("/VLMS/"+loc.node+"/"+loc.resource+"/"+decimal(v.Number), object, v.Props)
+		}
+		e.layers(loc, object, r.Stack, r.Diskless != model.Diskful, r.DRBD, r.Volumes)
+	}
+}
+
+func (e *exporter) resource(loc location, uuid string, flags int, created *time.Time) {
+	r := row{"uuid": uuid, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": loc.snapshot, "resource_flags": flags}
+	if created != nil {
+		r["create_timestamp"] = created.UnixMilli()
+	}
+	e.put("RESOURCES", []string{"node_name", "resource_name", "snapshot_name"}, r)
+}
+
+// layers exports the layers of a replica, or of a snapshot on one node, from top to bottom.
+func (e *exporter) layers(loc location, object string, stack []v1.LayerType, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume) {
+	e.findings = append(e.findings, layerFindings(object, stack)...)
+	parent := -1
+	for _, kind := range stack {
+		id := e.addLayer(loc, kind, parent, "")
+		switch kind {
+		case v1.LayerTypeDrbd:
+			e.drbdLayer(id, loc, diskless, drbd, volumes)
+		case v1.LayerTypeLuks:
+			for _, v := range volumes {
+				e.rows["LAYER_LUKS_VOLUMES"] = append(e.rows["LAYER_LUKS_VOLUMES"], row{"layer_resource_id": id, "vlm_nr": v.Number, "encrypted_password": v.Key})
+			}
+		case v1.LayerTypeStorage:
+			for _, v := range volumes {
+				e.storage(id, loc, v.Number, v.Pool)
+			}
+		}
+		parent = id
+	}
+}
+
+func (e *exporter) addLayer(loc location, kind v1.LayerType, parent int, suffix string) int {
+	e.lastLayerID++
+	r := row{"layer_resource_id": e.lastLayerID, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": loc.snapshot,
+		"layer_resource_kind": string(kind), "layer_resource_suffix": suffix, "layer_resource_suspended": false}
+	if parent >= 0 {
+		r["layer_resource_parent_id"] = parent
+	}
+	e.rows["LAYER_RESOURCE_IDS"] = append(e.rows["LAYER_RESOURCE_IDS"], r)
+	return e.lastLayerID
+}
+
+// drbdLayer exports the DRBD layer and, for external metadata, the metadata devices.
+func (e *exporter) drbdLayer(id int, loc location, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume) {
+	flags, r := layerInitialized, row{"layer_resource_id": id, "peer_slots": defaultPeerSlots, "al_stripes": alStripes, "al_stripe_size": alStripeSize, "node_id": 0, "tcp_port_list": "[]"}
+	if diskless {
+		flags |= layerDiskless
+	}
+	if r["flags"] = flags; drbd != nil {
+		r["node_id"], r["tcp_port_list"] = drbd.NodeID, jsonText(drbd.Ports)
+		if drbd.PeerSlots > 0 {
+			r["peer_slots"] = drbd.PeerSlots
+		}
+	}
+	e.rows["LAYER_DRBD_RESOURCES"] = append(e.rows["LAYER_DRBD_RESOURCES"], r)
+	metaLayerID := 0
+	for _, v := range volumes {
+		vr := row{"layer_resource_id": id, "vlm_nr": v.Number}
+		if i := slices.IndexFunc(v.Parts, func(p model.VolumePart) bool { return p.Suffix == ".meta" }); i >= 0 {
+			if metaLayerID == 0 {
+				metaLayerID = e.addLayer(loc, v1.LayerTypeStorage, id, ".meta")
+			}
+			e.storage(metaLayerID, loc, v.Number, v.Parts[i].Pool)
+			vr["node_name"], vr["pool_name"] = loc.node, key(v.Parts[i].Pool)
+		}
+		e.rows["LAYER_DRBD_VOLUMES"] = append(e.rows["LAYER_DRBD_VOLUMES"], vr)
+	}
+}
+
+func (e *exporter) storage(id int, loc location, number int, pool string) {
+	kind := v1.ProviderKindDiskless
+	if pool == "" {
+		pool = model.DefaultDisklessPool
+	}
+	if p, ok := e.w.Pools.Get(loc.node, pool); ok {
+		kind = p.Kind
+	}
+	e.rows["LAYER_STORAGE_VOLUMES"] = append(e.rows["LAYER_STORAGE_VOLUMES"],
+		row{"layer_resource_id": id, "vlm_nr": number, "provider_kind": string(kind), "node_name": loc.node, "stor_pool_name": key(pool)})
+}

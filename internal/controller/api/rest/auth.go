@@ -1,0 +1,115 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/api/authz"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/domain/quota"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+)
+
+// handle registers an endpoint whose handler runs only for authorized callers.
+func (s *Server) handle(pattern string, h http.HandlerFunc) {
+	s.endpoints = append(s.endpoints, pattern)
+	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		if err := authz.Authorize(caller(r), authz.EffectiveRoute(pattern, r.URL.Query()), s.groups(r)...); err != nil {
+			s.fail(w, r, err, 0)
+			return
+		}
+		h(w, r)
+	})
+}
+
+// Endpoints returns the patterns of all endpoints, such as "GET /v1/nodes".
+func (s *Server) Endpoints() []string { return s.endpoints }
+
+type callerKey struct{}
+
+// caller returns the authenticated sender of a request.
+func caller(r *http.Request) authz.Principal {
+	who, _ := r.Context().Value(callerKey{}).(authz.Principal)
+	return who
+}
+
+// authenticate identifies the caller and stores it in the request context. It returns an error if the caller
+// cannot be authenticated for the route. The pattern is empty if the request matches no endpoint.
+func (s *Server) authenticate(r *http.Request, pattern string) (*http.Request, error) {
+	who, err := s.cfg.Authenticator.AuthenticateRoute(r, pattern)
+	if err != nil {
+		return r, err
+	}
+	return r.WithContext(context.WithValue(r.Context(), callerKey{}, who)), nil
+}
+
+// groups returns the resource groups of the objects in the request path.
+func (s *Server) groups(r *http.Request) []string {
+	if g := r.PathValue("resource_group"); g != "" {
+		return []string{g}
+	}
+	if d, ok := s.cfg.Engine.World().Definitions.Get(r.PathValue("resource")); ok {
+		return []string{d.Group}
+	}
+	return nil
+}
+
+// authorizeChange validates the result of a transaction. Regardless of what the request names, every changed
+// object must be in the caller's resource groups both before and after the change. In addition, no caller may
+// exceed the quota of a group or break a gateway target.
+func authorizeChange(r *http.Request, tx *model.Tx) error {
+	var groups []string
+	for _, name := range tx.Touched().Definitions {
+		for _, w := range []*model.World{tx.Base(), tx.World} {
+			if d, ok := w.Definitions.Get(name); ok {
+				groups = append(groups, d.Group)
+			}
+		}
+	}
+	if err := authz.Authorize(caller(r), r.Pattern, groups...); err != nil {
+		return err
+	}
+	if addsFile(r, tx) {
+		if err := authz.Authorize(caller(r), deployFileRoute); err != nil {
+			return err
+		}
+	}
+	if err := gateway.Guard(tx); err != nil {
+		return err
+	}
+	return quota.Check(tx)
+}
+
+const deployFileRoute = "POST /v1/resource-definitions/{resource}/files/{file}"
+
+// addsFile reports whether a change deploys an external file through a resource definition property.
+// Properties inherited from a snapshot or a clone source do not count, nor does the file of a gateway target.
+func addsFile(r *http.Request, tx *model.Tx) bool {
+	if r.PathValue("snapshot") != "" || strings.HasPrefix(r.URL.Path, "/api/v2/") {
+		return false
+	}
+	props := func(w *model.World, definition string) map[string]string {
+		if d, ok := w.Definitions.Get(definition); ok {
+			return d.Props
+		}
+		return nil
+	}
+	original := props(tx.Base(), r.PathValue("resource"))
+	for _, name := range tx.Touched().Definitions {
+		for key, value := range props(tx.World, name) {
+			if strings.HasPrefix(key, "files/") && value != original[key] && value != props(tx.Base(), name)[key] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// actor returns the name of the caller for the journal.
+func actor(r *http.Request) string {
+	if who := caller(r); who.Name != "" {
+		return who.Name + " at " + r.RemoteAddr
+	}
+	return "rest " + r.RemoteAddr
+}

@@ -1,0 +1,191 @@
+package rest
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
+)
+
+// write sends a JSON response and returns the number of bytes that it held in memory. Write errors are
+// ignored, because they mean that the client has disconnected.
+func (s *Server) write(w http.ResponseWriter, status int, body any) int {
+	if list, ok := body.(routes.Stream); ok {
+		return s.sendList(w, status, list)
+	}
+	if v := reflect.ValueOf(body); v.Kind() == reflect.Slice && v.Len() > maxBufferedElements {
+		return s.sendList(w, status, elements(v)) + v.Len()*elementBytes
+	}
+	data, err := json.Marshal(body)
+	if err != nil {
+		s.cfg.Log.Error("cannot encode a response", "err", err)
+		http.Error(w, `[{"ret_code":-4611686018427386906,"message":"Cannot encode the response."}]`, http.StatusInternalServerError)
+		return 0
+	}
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = send(w, append(data, '\n'))
+	return len(data)
+}
+
+// respondRCs writes the response of a mutating request.
+func (s *Server) respondRCs(w http.ResponseWriter, success int, mask v1.Code, rcs []v1.ApiCallRc) {
+	status := success
+	if i := slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }); i >= 0 {
+		status = apierror.StatusOf(rcs[i].RetCode)
+	}
+	s.write(w, status, s.stamp(mask, rcs))
+}
+
+// stamp adds the current time and the operation and object bits of mask to each entry.
+func (s *Server) stamp(mask v1.Code, rcs []v1.ApiCallRc) []v1.ApiCallRc {
+	now := s.cfg.Now().UTC()
+	for i := range rcs {
+		rcs[i].RetCode = applyMask(rcs[i].RetCode, mask)
+		if rcs[i].CreatedAt == nil {
+			rcs[i].CreatedAt = &now
+		}
+	}
+	if rcs == nil {
+		return []v1.ApiCallRc{}
+	}
+	return rcs
+}
+
+func applyMask(c, mask v1.Code) v1.Code {
+	if c == v1.UnknownAPICall || c == v1.APICallParseError || c == v1.APICallAuthRequest {
+		return c
+	}
+	return c.With(mask&v1.MaskBitsOp, mask&v1.MaskBitsObj)
+}
+
+// fail writes an error response. Any error other than an *apierror.Error is unexpected and creates an error
+// report.
+func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error, mask v1.Code) {
+	if r.Context().Err() != nil && errors.Is(err, r.Context().Err()) {
+		// The client has disconnected. That is not a server error, and no response is needed.
+		return
+	}
+	status := http.StatusInternalServerError
+	if f, ok := apierror.As(err); ok {
+		status = f.HTTPStatus()
+	}
+	if status == http.StatusUnauthorized {
+		s.cfg.Authenticator.Challenge(w.Header(), r)
+	}
+	s.write(w, status, []v1.ApiCallRc{s.errorRC(r, err, mask)})
+}
+
+// errorRC converts an error to a response entry.
+func (s *Server) errorRC(r *http.Request, err error, mask v1.Code) v1.ApiCallRc {
+	var rc v1.ApiCallRc
+	if f, ok := apierror.As(err); ok {
+		rc = f.RC()
+	} else {
+		rc = s.reportUnexpected(r, err)
+	}
+	rc.RetCode = applyMask(rc.RetCode, mask)
+	now := s.cfg.Now().UTC()
+	rc.CreatedAt = &now
+	return rc
+}
+
+func (s *Server) reportUnexpected(r *http.Request, err error) v1.ApiCallRc {
+	stack := ""
+	if p, ok := errors.AsType[*engine.PanicError](err); ok {
+		stack = p.Stack
+	}
+	id := s.cfg.Reports.Add(r.Method+" "+r.URL.Path, r.RemoteAddr, err, stack)
+	s.cfg.Log.Error("request failed unexpectedly", "op", r.Method+" "+r.URL.Path, "err", err, "report", id)
+	return v1.ApiCallRc{RetCode: v1.FailUnknownError, Message: "An unexpected error occurred; no changes are known to have been made.",
+		Cause: err.Error(), Correction: "See the error report and send it to the developers.", ErrorReportIDs: []string{id}}
+}
+
+// statusRecorder records the response status for metrics.
+type statusRecorder struct {
+	http.ResponseWriter
+	status int
+}
+
+func (r *statusRecorder) WriteHeader(status int) {
+	r.status = status
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *statusRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
+
+// minCompress is the smallest response that is worth compressing.
+const minCompress = 1000
+
+// gzipWriter compresses a response if its first write is large enough.
+type gzipWriter struct {
+	http.ResponseWriter
+	status int
+	zip    *gzip.Writer
+	pool   *sync.Pool
+	plain  bool
+}
+
+func (s *Server) compress(w http.ResponseWriter, r *http.Request) (http.ResponseWriter, func()) {
+	acceptsGzip := strings.Contains(r.Header.Get("Accept-Encoding"), "gzip")
+	isStream := strings.HasPrefix(r.URL.Path, "/v1/events") || r.URL.Path == gatewayPath+"/events"
+	isArchive := strings.HasSuffix(r.URL.Path, "/download") // already compressed
+	if !acceptsGzip || isStream || isArchive {
+		return w, func() {}
+	}
+	z := &gzipWriter{ResponseWriter: w, pool: &s.gzipPool}
+	return z, func() {
+		switch {
+		case z.zip != nil:
+			_ = z.zip.Close()
+			s.gzipPool.Put(z.zip)
+		case z.status != 0 && !z.plain:
+			// The response has no body.
+			w.WriteHeader(z.status)
+		}
+	}
+}
+
+func (z *gzipWriter) WriteHeader(status int) { z.status = status }
+
+// Unwrap allows http.ResponseController to set deadlines on the connection.
+func (z *gzipWriter) Unwrap() http.ResponseWriter { return z.ResponseWriter }
+
+func (z *gzipWriter) Write(p []byte) (int, error) {
+	if z.zip == nil && !z.plain {
+		z.start(len(p))
+	}
+	if z.zip != nil {
+		return z.zip.Write(p)
+	}
+	return z.ResponseWriter.Write(p)
+}
+
+func (z *gzipWriter) start(firstWrite int) {
+	h := z.Header()
+	if firstWrite >= minCompress && h.Get("Content-Encoding") == "" {
+		h.Set("Content-Encoding", "gzip")
+		h.Del("Content-Length")
+		h.Add("Vary", "Accept-Encoding")
+		if z.zip, _ = z.pool.Get().(*gzip.Writer); z.zip == nil {
+			// Speed matters more than size on a cluster network.
+			z.zip, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed)
+		}
+		z.zip.Reset(z.ResponseWriter)
+	} else {
+		z.plain = true
+	}
+	if z.status != 0 {
+		z.ResponseWriter.WriteHeader(z.status)
+	}
+}

@@ -1,0 +1,40 @@
+package resource_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
+)
+
+// TestSurplusAndLastReplicaAreReported checks that the response points out when more replicas are requested
+// than the group's place count, because they will be removed again, and when the last replica is deleted.
+func TestSurplusAndLastReplicaAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.WithDRBD(t, 3)
+		defer c.Close()
+		c.Spawn("two", "data")
+		hasMessage := func(rcs []v1.ApiCallRc, text string) bool {
+			return slices.ContainsFunc(rcs, func(rc v1.ApiCallRc) bool { return strings.Contains(rc.Message, text) })
+		}
+		three := v1.FlexInt(3)
+		got := c.Must("POST", "/v1/resource-definitions/data/autoplace", v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
+		if !hasMessage(got, "asks for 2: the surplus is removed again") {
+			t.Errorf("response = %+v", got)
+		}
+		c.CreateGroupOne("n1")
+		c.Spawn("one", "single")
+		if got := c.Must("DELETE", "/v1/resource-definitions/single/resources/n1", nil); !hasMessage(got, "The last replica of resource") {
+			t.Errorf("response = %+v", got)
+		}
+		time.Sleep(time.Minute) // simulated time
+		if s := cluster.Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(s.Alerts, func(n v1.Alert) bool { return n.Resource == "single" }) {
+			t.Errorf("no alert for the resource without replicas: %+v", s)
+		}
+	})
+}

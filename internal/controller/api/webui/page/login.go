@@ -1,0 +1,12 @@
+package page
+
+import "github.com/holdfast-storage/holdfast/api/v1"
+
+// LoginPage is shown when the API denies access or the user wants to log in.
+type LoginPage struct {
+	Errors []v1.ApiCallRc
+	// Login shows the login form. Passwords means that it also accepts a user name and password.
+	Login, Passwords bool
+	// Next is the URL to continue at after the login.
+	Next string
+}

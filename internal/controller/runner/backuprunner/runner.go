@@ -1,0 +1,231 @@
+// Package backuprunner drives backup transfers. It assigns jobs to nodes, reads and writes manifests on
+// remotes, and cleans up after failed transfers.
+//
+// Invariants: all state needed to resume a transfer is in the database, so another controller can take over
+// at any time. The manifest is written last, and a backup without a manifest does not exist.
+package backuprunner
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/backup"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/shipping"
+)
+
+const (
+	// pollInterval is how often transfers are checked and nodes with jobs are polled.
+	pollInterval = 500 * time.Millisecond
+	// requestTimeout limits how long a node may take to respond.
+	requestTimeout = 30 * time.Second
+)
+
+// Config holds the dependencies of a Runner.
+type Config struct {
+	Engine *engine.Engine
+	// Peer returns the connection to an online node.
+	Peer  func(node string) (link.Peer, bool)
+	Fence func() wire.Fence
+	// Snapshots takes the snapshots for backups.
+	Snapshots routes.Snapshotter
+	// Open opens the object store of a remote.
+	Open func(wire.Remote) (shipping.Store, error)
+	// Cluster returns a client for the controller of another cluster.
+	Cluster func(*routes.OtherCluster) (Cluster, error)
+	Log     *slog.Logger
+}
+
+// Runner drives backup transfers.
+type Runner struct {
+	cfg Config
+
+	mu sync.Mutex
+	// nodes holds the nodes that have been sent jobs, by name.
+	nodes map[string]*node
+	// busy marks the transfers that have an operation on their remote in progress.
+	busy map[string]bool
+	// jobs caches the job of each transfer; reports holds the latest report from its node.
+	jobs      map[string]wire.ShipJob
+	reports   map[string]wire.ShipReport
+	histories map[string]history
+	failing   map[string]outage
+	// lastPolled is when the other cluster of each transfer was last polled.
+	lastPolled map[string]time.Time
+	manifests  manifestCache
+}
+
+// outage records since when the remote of a transfer has been failing. The timeout restarts with each phase.
+type outage struct {
+	phase model.TransferPhase
+	since time.Time
+}
+
+// node is the last known state of a satellite.
+type node struct {
+	polling bool
+	// jobIDs lists the jobs that the node is running or still cleaning up.
+	jobIDs []string
+	// lastSeen is the time of its last response.
+	lastSeen time.Time
+}
+
+// New returns a Runner.
+func New(cfg Config) *Runner {
+	return &Runner{cfg: cfg, nodes: map[string]*node{}, busy: map[string]bool{}, jobs: map[string]wire.ShipJob{}, reports: map[string]wire.ShipReport{},
+		histories: map[string]history{}, failing: map[string]outage{}, lastPolled: map[string]time.Time{}, manifests: manifestCache{entries: map[string]cachedManifest{}}}
+}
+
+// Recover aborts the backups whose snapshot was being taken when the controller stopped. It must be called
+// before new backups can be requested.
+func (s *Runner) Recover(ctx context.Context) {
+	s.update(ctx, "recover", func(tx *model.Tx) error { backup.Recover(tx); return nil })
+}
+
+// Run drives transfers until ctx is canceled.
+func (s *Runner) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.runSchedules(ctx) })
+	t := time.NewTicker(pollInterval)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		for _, task := range s.dueTasks(ctx) {
+			wg.Go(func() { task(ctx) })
+		}
+	}
+}
+
+// dueTasks advances the state of the transfers and returns the slow operations that must run next.
+func (s *Runner) dueTasks(ctx context.Context) []func(context.Context) {
+	active := func(w *model.World) []*model.Transfer {
+		return slices.DeleteFunc(slices.Collect(w.Transfers.All), func(t *model.Transfer) bool { return !t.Active() })
+	}
+	if len(active(s.cfg.Engine.World())) > 0 {
+		s.update(ctx, "advance transfers", func(tx *model.Tx) error {
+			backup.FailOrphaned(tx)
+			backup.FinishRestores(tx)
+			backup.StartQueued(tx)
+			return nil
+		})
+	}
+	w := s.cfg.Engine.World()
+	transfers, byNode := active(w), map[string][]*model.Transfer{}
+	var out []func(context.Context)
+	for _, t := range transfers {
+		switch {
+		case t.Phase == model.TransferCleaning:
+			if s.isReleased(w, t) {
+				out = append(out, s.exclusiveTask(t, s.clean))
+			}
+		case t.Phase == model.TransferReplacing:
+			out = append(out, s.exclusiveTask(t, s.replace))
+		case t.Phase == model.TransferRunning && t.Kind == model.TransferDelete:
+			out = append(out, s.exclusiveTask(t, s.remove))
+		case t.Phase == model.TransferRunning:
+			byNode[t.Node] = append(byNode[t.Node], t)
+			if t.To != nil {
+				out = append(out, s.exclusiveTask(t, s.pollCluster))
+			}
+			if t.From != nil && t.From.Linstor != nil && !t.From.Linstor.Notified {
+				out = append(out, s.exclusiveTask(t, s.invite))
+			}
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forgetEnded(transfers)
+	for name, n := range s.nodes {
+		if len(byNode[name]) == 0 && len(n.jobIDs) > 0 {
+			byNode[name] = nil // the node must learn that it has no jobs left
+		}
+	}
+	for name, nodeTransfers := range byNode {
+		if poll := s.pollNode(name, nodeTransfers); poll != nil {
+			out = append(out, poll)
+		}
+	}
+	return slices.DeleteFunc(out, func(f func(context.Context)) bool { return f == nil })
+}
+
+// forgetEnded drops the cached state of finished transfers. The caller must hold mu.
+func (s *Runner) forgetEnded(active []*model.Transfer) {
+	finished := func(id string) bool {
+		return !slices.ContainsFunc(active, func(t *model.Transfer) bool { return t.ID == id })
+	}
+	maps.DeleteFunc(s.jobs, func(id string, _ wire.ShipJob) bool { return finished(id) })
+	maps.DeleteFunc(s.reports, func(id string, _ wire.ShipReport) bool { return finished(id) })
+	maps.DeleteFunc(s.histories, func(id string, _ history) bool { return finished(id) })
+	maps.DeleteFunc(s.failing, func(id string, _ outage) bool { return finished(id) })
+	maps.DeleteFunc(s.lastPolled, func(id string, _ time.Time) bool { return finished(id) })
+}
+
+// exclusiveTask returns a function that runs fn for a transfer, or nil if the transfer already has a task
+// running.
+func (s *Runner) exclusiveTask(t *model.Transfer, fn func(context.Context, *model.Transfer)) func(context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.busy[t.ID] {
+		return nil
+	}
+	s.busy[t.ID] = true
+	return func(ctx context.Context) {
+		defer func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			delete(s.busy, t.ID)
+		}()
+		fn(ctx, t)
+	}
+}
+
+// update applies f in a transaction and reports whether it succeeded. It previews f first, so that API
+// requests are not blocked if there is nothing to write.
+func (s *Runner) update(ctx context.Context, op string, f func(*model.Tx) error) bool {
+	tx, err := s.cfg.Engine.Preview("backup", f)
+	if err == nil && !tx.Durable() {
+		return true
+	}
+	if err == nil {
+		_, err = s.cfg.Engine.Do(ctx, "backup", f)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.cfg.Log.Error("failed to update backup transfers", "op", op, "err", err)
+	}
+	return err == nil
+}
+
+// updateTransfer applies f to the current version of t, provided that the transfer is still in the same
+// phase.
+func (s *Runner) updateTransfer(ctx context.Context, t *model.Transfer, f func(*model.Tx, *model.Transfer) error) bool {
+	return s.update(ctx, string(t.Kind)+" "+t.Definition, func(tx *model.Tx) error {
+		current, ok := tx.Transfers.Get(t.Definition, t.ID)
+		if !ok || current.Phase != t.Phase {
+			return nil
+		}
+		return f(tx, current)
+	})
+}
+
+// failingFor records a failure of a transfer's remote and returns how long the remote has been failing.
+func (s *Runner) failingFor(t *model.Transfer) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failing[t.ID].phase != t.Phase {
+		s.failing[t.ID] = outage{t.Phase, time.Now()}
+	}
+	return time.Since(s.failing[t.ID].since)
+}

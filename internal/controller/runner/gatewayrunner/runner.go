@@ -1,0 +1,300 @@
+// Package gatewayrunner reconciles the nodes with the gateway's targets. It sends each node its target files,
+// tracks where targets are being served, and deletes the resources of deleted targets.
+//
+// Invariant: a target's resource is deleted only after all reachable nodes have been instructed to stop its
+// services and no node uses it.
+package gatewayrunner
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	wire "github.com/holdfast-storage/holdfast/api/link/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/gateway"
+	"github.com/holdfast-storage/holdfast/internal/controller/engine"
+	"github.com/holdfast-storage/holdfast/internal/controller/workflow/snapshotting"
+	"github.com/holdfast-storage/holdfast/internal/shared/link"
+	"github.com/holdfast-storage/holdfast/internal/shared/model"
+	"github.com/holdfast-storage/holdfast/internal/shared/reactor/gatewayconf"
+)
+
+// Intervals and timeouts of a Runner.
+const (
+	// pollInterval is how often the desired state is compared with the request last sent to each node.
+	pollInterval = 500 * time.Millisecond
+	// activeInterval is how often nodes are polled while a target is not in its desired state, and
+	// idleInterval how often they are polled otherwise.
+	activeInterval = 2 * time.Second
+	idleInterval   = time.Minute
+	// requestTimeout limits how long a node may take to respond.
+	requestTimeout = 30 * time.Second
+)
+
+// Config holds the dependencies of a Runner.
+type Config struct {
+	Engine *engine.Engine
+	// Peer returns the connection to an online node.
+	Peer  func(node string) (link.Peer, bool)
+	Fence func() wire.Fence
+	Log   *slog.Logger
+}
+
+// Runner reconciles gateway targets.
+type Runner struct {
+	cfg Config
+
+	mu    sync.Mutex
+	nodes map[string]*node
+}
+
+// node records the last request to a satellite and its response.
+type node struct {
+	busy bool
+	// connection identifies the connection over which the request was sent.
+	connection string
+	sentHash   [32]byte
+	sentAt     time.Time
+	// lastErr is the error of the last request, or nil if it succeeded.
+	lastErr error
+	wire.ServicesResponse
+}
+
+// New returns a Runner.
+func New(cfg Config) *Runner { return &Runner{cfg: cfg, nodes: map[string]*node{}} }
+
+// Run reconciles targets until ctx is canceled.
+func (g *Runner) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	t := time.NewTicker(pollInterval)
+	defer t.Stop()
+	var polled time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		// Without targets, the nodes are polled only to learn which services they are configured for.
+		if g.cfg.Engine.World().Targets.Len() == 0 && time.Since(polled) < idleInterval/4 {
+			continue
+		}
+		polled = time.Now()
+		g.updateTargets(ctx)
+		w := g.cfg.Engine.World()
+		for n := range w.Nodes.All {
+			if send := g.dueRequest(w, n.Name); send != nil {
+				wg.Go(func() { send(ctx) })
+			}
+		}
+	}
+}
+
+// updateTargets records which volumes are ready, and finishes deleting the targets that are no longer served.
+func (g *Runner) updateTargets(ctx context.Context) {
+	var finishErr error
+	change := func(tx *model.Tx) error {
+		for _, t := range slices.Collect(tx.Targets.All) {
+			switch {
+			case t.Deleting == nil:
+				gateway.MarkReady(tx, t)
+			case g.isReleased(tx.World, t):
+				// A target that cannot be deleted yet must not block the others.
+				if err := gateway.FinishDelete(tx, t); err != nil {
+					finishErr = err
+				}
+			}
+		}
+		return nil
+	}
+	tx, err := g.cfg.Engine.Preview("gateway", change)
+	if err == nil && tx.Durable() {
+		_, err = g.cfg.Engine.Do(ctx, "gateway", change)
+	}
+	if err == nil {
+		err = finishErr
+	}
+	if err != nil && ctx.Err() == nil {
+		g.cfg.Log.Warn("failed to update gateway targets", "err", err)
+	}
+}
+
+// request returns the desired state of a node's services.
+func request(w *model.World, name string) (req wire.ServicesRequest) {
+	req.Replaces = map[string]string{}
+	for t := range w.Targets.All {
+		if t.Replaces != "" {
+			req.Replaces[gatewayconf.Path(t)] = t.Replaces
+		}
+		text, remove := gateway.FileOn(w, t, name)
+		switch {
+		case remove:
+			req.Remove = append(req.Remove, gatewayconf.Path(t))
+		case text != "":
+			req.Files = append(req.Files, wire.ServiceFile{Path: gatewayconf.Path(t), Text: text, ExportedKiB: gateway.ExportedKiB(w, t)})
+		}
+	}
+	return req
+}
+
+func hash(req wire.ServicesRequest) [32]byte {
+	// Marshaling plain data cannot fail.
+	data, _ := json.Marshal(req)
+	return sha256.Sum256(data)
+}
+
+// dueRequest returns a function that sends a node its next request, or nil if no request is due.
+func (g *Runner) dueRequest(w *model.World, name string) func(context.Context) {
+	peer, online := g.cfg.Peer(name)
+	req := request(w, name)
+	sum, connection := hash(req), connectionOf(w, name)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !online {
+		delete(g.nodes, name) // its last response is stale
+		return nil
+	}
+	n := g.nodes[name]
+	if n == nil {
+		n = &node{}
+		g.nodes[name] = n
+	}
+	interval := idleInterval
+	if len(n.Problems) > 0 || !g.allSettled(w) {
+		interval = activeInterval
+	}
+	upToDate := n.connection == connection && n.sentHash == sum && time.Since(n.sentAt) < interval
+	if n.busy || upToDate {
+		return nil
+	}
+	if n.connection != connection {
+		n.connection, n.sentHash = connection, [32]byte{}
+	}
+	n.busy = true
+	return func(ctx context.Context) { g.sendRequest(ctx, n, name, peer, req, sum) }
+}
+
+// connectionOf returns a value that changes when a satellite restarts or reconnects.
+func connectionOf(w *model.World, node string) string {
+	st, ok := w.NodeStatus.Get(node)
+	if !ok || st.Host == nil {
+		return ""
+	}
+	return st.Host.Session + " " + st.Since.String()
+}
+
+func (g *Runner) sendRequest(ctx context.Context, n *node, name string, peer link.Peer, req wire.ServicesRequest, sum [32]byte) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	req.Fence = g.cfg.Fence()
+	resp, err := peer.Services(ctx, req)
+	if err == nil {
+		err = g.cfg.Engine.UpdateNodeStatus(ctx, name, func(st *model.NodeStatus) {
+			st.Services, st.TargetProblems = resp.Services, nil
+			if len(resp.Problems) > 0 {
+				st.TargetProblems = resp.Problems
+			}
+		})
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n.busy, n.sentAt, n.lastErr = false, time.Now(), err
+	if err != nil {
+		n.sentHash = [32]byte{}
+		g.cfg.Log.Debug("failed to send gateway targets to a node", "node", name, "err", err)
+		return
+	}
+	for path, reason := range resp.Problems {
+		if n.Problems[path] != reason {
+			g.cfg.Log.Warn("a node cannot serve a target", "node", name, "file", path, "reason", reason)
+		}
+	}
+	n.sentHash, n.ServicesResponse = sum, resp
+}
+
+// allSettled reports whether every target that should run is being served, and no other target is. The caller
+// must hold mu.
+func (g *Runner) allSettled(w *model.World) bool {
+	for t := range w.Targets.All {
+		if t.Deleting != nil || t.ShouldRun() != (g.servingNode(w, t) != "") {
+			return false
+		}
+	}
+	return true
+}
+
+// servingNode returns the node on which all services of a target are running as desired, or "". The caller
+// must hold mu.
+func (g *Runner) servingNode(w *model.World, t *model.Target) string {
+	for name, n := range g.nodes {
+		if missing, ok := n.Local[gatewayconf.Path(t)]; ok && missing == "" && n.sentHash == hash(request(w, name)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// isReleased reports whether all reachable nodes have stopped a target and no node uses its resource.
+func (g *Runner) isReleased(w *model.World, t *model.Target) bool {
+	if gateway.ActiveNode(w, t) != "" {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for r := range w.Resources.Under(t.Definition) {
+		if snapshotting.MayBePrimary(w, r) {
+			return false // its peers still see it as Primary
+		}
+		if _, online := g.cfg.Peer(r.Node); !online {
+			continue
+		}
+		n := g.nodes[r.Node]
+		if n == nil || n.sentHash != hash(request(w, r.Node)) || n.Problems[gatewayconf.Path(t)] != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// Problems returns, by node, the reason why the node does not serve a target.
+func (g *Runner) Problems(t *model.Target) map[string]string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	out := gateway.Unserved(g.cfg.Engine.World(), t)
+	for name, n := range g.nodes {
+		path := gatewayconf.Path(t)
+		_, placed := g.cfg.Engine.World().Resources.Get(t.Definition, name)
+		if reason := n.Problems[path]; reason != "" {
+			out[name] = reason
+		} else if n.lastErr != nil && placed {
+			out[name] = "the target could not be sent to its satellite, which may be older than the controller: " + n.lastErr.Error()
+		} else if missing := n.Local[path]; missing != "" && t.ShouldRun() {
+			out[name] = missing + " is not running yet; see the satellite log: journalctl -u holdfast-satellite"
+		}
+	}
+	return out
+}
+
+// isRejectedByAll reports whether every node with a replica has reported that it cannot serve a target.
+func (g *Runner) isRejectedByAll(w *model.World, t *model.Target) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	rejected := 0
+	for r := range w.Resources.Under(t.Definition) {
+		n := g.nodes[r.Node]
+		if n == nil || n.Problems[gatewayconf.Path(t)] == "" {
+			return false
+		}
+		rejected++
+	}
+	return rejected > 0
+}
+
+// sortedNodes returns the keys of m in sorted order.
+func sortedNodes(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,0 +1,68 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
+)
+
+// expand writes the records of a pending batch. Any controller may do this, even concurrently with others,
+// because all of them write the same values and only while the batch is pending.
+func (d *DB) expand(ctx context.Context, pendingValue string) error {
+	p, err := parsePending(pendingValue)
+	if err != nil {
+		return err
+	}
+	groups, err := d.readStaged(ctx, p, 0)
+	if errors.Is(err, errKeyDeleted) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	stillPending := d.valueIs(keyPending, pendingValue)
+	for _, g := range groups {
+		r, err := d.client.Txn(ctx).If(stillPending).Then(d.ops(g)...).Commit()
+		if err != nil {
+			return err
+		}
+		if !r.Succeeded {
+			return nil
+		}
+	}
+	_, err = d.client.Txn(ctx).If(stillPending).
+		Then(clientv3.OpDelete(d.prefix+keyPending), clientv3.OpDelete(d.prefix+dirStaged+p.BatchID+"/", clientv3.WithPrefix())).Commit()
+	return err
+}
+
+// tryExpand expands a batch that has just been committed. If that fails, the next write expands it.
+func (d *DB) tryExpand(ctx context.Context, p pending) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retryTimeout)
+	defer cancel()
+	if err := d.expand(ctx, p.String()); err != nil {
+		d.log.WarnContext(ctx, "failed to expand a large committed batch; the next write will retry", "err", err)
+	}
+}
+
+// cleanStaged deletes the uncommitted batches that previous controllers staged. Those controllers can no
+// longer write. A batch that they committed is expanded first.
+//
+// The request may be applied arbitrarily late, so it is conditional on nothing having been staged since.
+func (d *DB) cleanStaged(ctx context.Context, lease store.Lease) {
+	r, err := d.client.Get(ctx, d.prefix+keyPending)
+	if err == nil && len(r.Kvs) > 0 {
+		err = d.expand(ctx, string(r.Kvs[0].Value))
+	}
+	if err == nil {
+		staged := d.prefix + dirStaged
+		unchanged := clientv3.Compare(clientv3.ModRevision(staged), "<", r.Header.Revision+1).WithPrefix()
+		_, err = d.client.Txn(ctx).If(d.valueIs(keyOwner, owner(lease)), d.keyMissing(keyPending), unchanged).
+			Then(clientv3.OpDelete(staged, clientv3.WithPrefix())).Commit()
+	}
+	if err != nil {
+		d.log.WarnContext(ctx, "failed to delete batches staged by a previous controller", "err", err)
+	}
+}

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/test/cluster"
+)
+
+// TestSafeModeWaitsForConfirmation checks that a controller whose database has lost a replica sends no
+// instructions and evicts no node, however long it takes until the user has reviewed and confirmed the
+// changes.
+func TestSafeModeWaitsForConfirmation(t *testing.T) {
+	run(t, 3, func(e *env) {
+		spawnOnAllNodes(e)
+		e.StopController()
+		e.Disk().Corrupt("resource", "DATA/N1", "bit rot")
+		e.StartController()
+		got := cluster.Get[v1.Comparison](e.Cluster, "/v1/controller/comparison")
+		if got.SafeMode == "" || len(got.Nodes) != 3 {
+			t.Fatalf("got %+v", got)
+		}
+		for _, n := range got.Nodes {
+			undefined := slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool {
+				return s.Resource == "data" && strings.Contains(s.Reason, "the definitions do not")
+			})
+			if !n.Reachable || undefined != (n.Node == "n1") {
+				t.Errorf("node %s: %+v", n.Node, n)
+			}
+		}
+		time.Sleep(5 * time.Hour) // simulated time
+		status := cluster.Get[v1.ClusterStatus](e.Cluster, "/v1/status")
+		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertSafeMode }) {
+			t.Errorf("no safe mode alert: %+v", status.Alerts)
+		}
+		if slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertUnreachable }) {
+			t.Errorf("resources are reported as unreachable although no node was queried: %+v", status.Alerts)
+		}
+		e.Node("n2").Cut(true)
+		e.send("PUT", "/v1/controller/comparison", "").wantStatus(500)
+		e.Node("n2").Cut(false)
+		e.mustSend("PUT", "/v1/controller/comparison", "")
+		for _, node := range []string{"n1", "n2", "n3"} {
+			if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool { return n.ConnectionStatus == "ONLINE" && !slices.Contains(n.Flags, "EVICTED") }); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
