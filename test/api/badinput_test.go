@@ -39,7 +39,7 @@ func TestBadJSONIsRejected(t *testing.T) {
 		expectRejected(e, []badInput{
 			{"invalid JSON", "POST", rd, `{`, 400, parse, []string{"not valid JSON"}},
 			{"no body", "POST", rd, ``, 400, parse, []string{"no body"}},
-			{"two documents", "POST", rd, `{}{}`, 400, parse, []string{"more behind"}},
+			{"two documents", "POST", rd, `{}{}`, 400, parse, []string{"data after the first JSON document"}},
 			{"unknown field", "POST", rd, `{"resource_definition":{"nome":"x"}}`, 400, parse, []string{"nome"}},
 			{"unknown top-level field", "POST", rd, `{"resource_dfn":{}}`, 400, parse, []string{"resource_dfn"}},
 			{"list for a string", "POST", rd, `{"resource_definition":{"name":["x"]}}`, 400, parse, []string{"resource_definition.name", "array"}},

@@ -291,7 +291,7 @@ func TestPlanReportsConsequences(t *testing.T) {
 			t.Errorf("deleting a replica: %+v", p.Nodes)
 		}
 		p = e.plan("DELETE", "/v1/resource-definitions/data", "")
-		if len(p.Redundancy) != 1 || !strings.Contains(p.Redundancy[0].Warning, "last copy") {
+		if len(p.Redundancy) != 1 || !strings.Contains(p.Redundancy[0].Warning, "last replica") {
 			t.Errorf("deleting the definition: %+v", p.Redundancy)
 		}
 		if !slices.ContainsFunc(p.Changes, func(c v1.PlanChange) bool {

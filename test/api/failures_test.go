@@ -322,7 +322,7 @@ func TestHangingSatellite(t *testing.T) {
 			t.Errorf("the request took %s", elapsed)
 		}
 		rc := entryFor(r, "n2")
-		pendingOnN2 := strings.Contains(rc.Message, "still being made") && strings.Contains(rc.Message, "n2")
+		pendingOnN2 := strings.Contains(rc.Message, "still in progress") && strings.Contains(rc.Message, "n2")
 		if !rc.RetCode.IsWarning() || !pendingOnN2 || !isActionable(rc) {
 			t.Errorf("entry for the hanging node = %+v", rc)
 		}

@@ -25,7 +25,7 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 		}
 		for _, n := range got.Nodes {
 			undefined := slices.ContainsFunc(n.Steps, func(s v1.PlanStep) bool {
-				return s.Resource == "data" && strings.Contains(s.Reason, "the definitions do not")
+				return s.Resource == "data" && strings.Contains(s.Reason, "the controller's database does not")
 			})
 			if !n.Reachable || undefined != (n.Node == "n1") {
 				t.Errorf("node %s: %+v", n.Node, n)

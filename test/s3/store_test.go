@@ -122,13 +122,13 @@ func TestFaults(t *testing.T) {
 func TestUnusableRemote(t *testing.T) {
 	s := start(t)
 	for want, change := range map[string]func(*link.Remote){
-		"no bucket of that name":       func(r *link.Remote) { r.Bucket = "nope" },
-		"does not know the access key": func(r *link.Remote) { r.AccessKey = "nope" },
-		"does not belong to":           func(r *link.Remote) { r.SecretKey = "nope" },
-		"another region":               func(r *link.Remote) { r.Region = "eu-central-1" },
-		"connection refused":           func(r *link.Remote) { r.Endpoint = "http://127.0.0.1:1" },
-		"does not speak TLS":           func(r *link.Remote) { r.Endpoint = strings.Replace(r.Endpoint, "http:", "https:", 1) },
-		"must be a host name":          func(r *link.Remote) { r.Endpoint += "/path" },
+		"bucket does not exist":         func(r *link.Remote) { r.Bucket = "nope" },
+		"does not know the access key":  func(r *link.Remote) { r.AccessKey = "nope" },
+		"does not match the access key": func(r *link.Remote) { r.SecretKey = "nope" },
+		"not in the region":                func(r *link.Remote) { r.Region = "eu-central-1" },
+		"connection refused":            func(r *link.Remote) { r.Endpoint = "http://127.0.0.1:1" },
+		"does not support TLS":          func(r *link.Remote) { r.Endpoint = strings.Replace(r.Endpoint, "http:", "https:", 1) },
+		"must be a host name":           func(r *link.Remote) { r.Endpoint += "/path" },
 	} {
 		r := s.remote
 		change(&r)
@@ -139,7 +139,7 @@ func TestUnusableRemote(t *testing.T) {
 		status     int
 		body, want string
 	}{
-		{"PUT", 403, "<Error><Code>AccessDenied</Code></Error>", "no permission"},
+		{"PUT", 403, "<Error><Code>AccessDenied</Code></Error>", "do not have the required permission"},
 		{"PUT", 507, "<Error><Code>XMinioStorageFull</Code></Error>", "is full"},
 		{"", 403, "<Error><Code>RequestTimeTooSkewed</Code></Error>", "clocks"},
 		{"", 200, "<!doctype html><html><meta charset=utf-8><p>Sign in</html>", "field 'endpoint'"},

@@ -216,7 +216,7 @@ func (s *simulation) deleteInconsistentReplicas() {
 		diskDetached := false
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
-			diskDetached = diskDetached || ok && strings.Contains(st.Activity, "stays unused: the node has let go of it")
+			diskDetached = diskDetached || ok && strings.Contains(st.Activity, "stays detached: it was detached earlier")
 			if ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Inconsistent" }) {
 				inconsistent = append(inconsistent, r.Node)
 			}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-storage/holdfast/api/v1"
+	"github.com/holdfast-storage/holdfast/internal/controller/store"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -246,7 +247,7 @@ func (s *simulation) call(o op) {
 		s.dropDoomed(p)
 		p.acknowledged()
 		endRemoval(true)
-	case len(rcs) > 0 && !strings.Contains(first, "not known") && !strings.Contains(first, "unexpected error"):
+	case len(rcs) > 0 && !isUnknownOutcome(first):
 		p.rejected()
 		endRemoval(true)
 	default:
@@ -289,4 +290,11 @@ func formatBody(body any) string {
 	}
 	data, _ := json.Marshal(body)
 	return string(data)
+}
+
+// isUnknownOutcome reports whether an error message leaves open whether the request has taken effect.
+func isUnknownOutcome(message string) bool {
+	return strings.Contains(message, "not known whether") ||
+		strings.Contains(message, store.ErrUnknownOutcome.Error()) ||
+		strings.Contains(message, "unexpected error")
 }

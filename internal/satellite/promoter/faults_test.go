@@ -159,7 +159,7 @@ func TestServiceThatRunsNowhereRaisesAlert(t *testing.T) {
 		if active := c.activeNode(time.Minute + time.Second); active != "" {
 			t.Fatalf("the service runs on %s", active)
 		}
-		c.ExpectAlerts("runs on no node")
+		c.ExpectAlerts("is not running on any node")
 		for _, s := range c.Services {
 			s.FailStart("web.service", false)
 		}

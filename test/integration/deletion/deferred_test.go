@@ -61,7 +61,7 @@ func TestDeferredDeletionSurvivesReboot(t *testing.T) {
 				case whileDown:
 					requestDeletion()
 				case deactivated:
-					if status, body := c.Call("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=5s", nil); status < 400 || !strings.Contains(string(body), "waits") {
+					if status, body := c.Call("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=5s", nil); status < 400 || !strings.Contains(string(body), "deletion is waiting") {
 						t.Errorf("deactivating a replica with a deferred deletion returned %d %s", status, body)
 					}
 				}
@@ -105,7 +105,7 @@ func TestIsolatedWriterSurvivesDeletion(t *testing.T) {
 				c.Node("n1").Stop()
 				c.Node("n1").Machine.PowerLoss(0)
 				time.Sleep(time.Minute) // simulated time
-				if _, body := c.Call(req.method, req.path, nil); req.method == "DELETE" && !strings.Contains(string(body), "only good copy") {
+				if _, body := c.Call(req.method, req.path, nil); req.method == "DELETE" && !strings.Contains(string(body), "may be the only one with the latest data") {
 					t.Errorf("the response does not say that the deletion is deferred: %s", body)
 				}
 				time.Sleep(5 * time.Minute) // simulated time

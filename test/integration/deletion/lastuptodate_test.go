@@ -44,8 +44,8 @@ func TestLastUpToDateReplicaDeletionIsDeferred(t *testing.T) {
 		defer c.Close()
 		start := time.Now()
 		resp := c.Must("DELETE", "/v1/resource-definitions/data/resources/n1?wait=5m", nil)
-		expectEntry(t, resp, "The deletion waits: no other copy of volume 0", "'n3'")
-		expectEntry(t, resp, "is still being made", "none that stays is connected")
+		expectEntry(t, resp, "The deletion is deferred: no other replica of volume 0", "'n3'")
+		expectEntry(t, resp, "is still in progress", "no remaining replica is connected")
 		if elapsed := time.Since(start); elapsed > 10*time.Second {
 			t.Errorf("the request took %s", elapsed)
 		}
@@ -69,7 +69,7 @@ func TestDeactivateLastUpToDateReplicaWarns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newestDataOnOneNode(t)
 		defer c.Close()
-		expectEntry(t, c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=1s", nil), "is put out of use", "'n3'")
+		expectEntry(t, c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=1s", nil), "is being deactivated", "'n3'")
 	})
 }
 

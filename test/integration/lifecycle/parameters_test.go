@@ -16,7 +16,7 @@ func TestIgnoredParametersAreReported(t *testing.T) {
 		c.Must("POST", "/v1/resource-groups",
 			v1.ResourceGroup{Name: "fast", SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}}})
 		b := c.BackUp(v1.BackupCreate{RscName: "aa"})
-		const otherPool = "although resource group 'fast' asks for 'ssd'"
+		const otherPool = "although resource group 'fast' specifies 'ssd'"
 		const noEffect = "It has no effect"
 		ignored := map[string]string{"Cache/FlushTimeout": "1000"}
 		for _, call := range []struct {

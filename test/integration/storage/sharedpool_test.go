@@ -89,7 +89,7 @@ func TestSharedPool(t *testing.T) {
 			}
 		}
 		expectActiveOn("n1", "n1", "n2", "n3")
-		expectError(t, c, "POST", dataReplicas+"n2/activate", nil, "same volumes active")
+		expectError(t, c, "POST", dataReplicas+"n2/activate", nil, "same volumes are active")
 		c.Must("POST", dataReplicas+"n2/make-available", v1.ResourceMakeAvailable{})
 		expectActiveOn("n2", "n1", "n2", "n3")
 		c.Must("DELETE", dataReplicas+"n2", nil)

@@ -52,7 +52,7 @@ func TestUnreplicatedCloneAndRestoreNeedNode(t *testing.T) {
 
 		c.Must("POST", source+"/snapshots", v1.Snapshot{Name: "snap"})
 		restore := c.NewRestoreTarget("restored")
-		c.ExpectActionableError("POST", source+"/snapshot-restore-resource/snap", restore, "a node has to be named")
+		c.ExpectActionableError("POST", source+"/snapshot-restore-resource/snap", restore, "a node must be specified")
 		restore.Nodes = []string{"n2"}
 		c.Must("POST", source+"/snapshot-restore-resource/snap", restore)
 		c.ExpectData("restored", "precious", "n2")
@@ -83,7 +83,7 @@ func TestUnreplicatedDiskOfNode(t *testing.T) {
 		c.ExpectData("data", "precious", "n2")
 		c.Node("n2").Stop()
 		time.Sleep(time.Minute) // simulated time
-		clustertest.ExpectWarning(t, c.Must("DELETE", "/v1/nodes/n2/lost", nil), "No good copy")
+		clustertest.ExpectWarning(t, c.Must("DELETE", "/v1/nodes/n2/lost", nil), "No UpToDate replica")
 	})
 }
 

@@ -53,7 +53,7 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 				t.Errorf("%s reads %s of %s, want %s", n.Name(), got, name, want[name])
 			}
 		}
-		if log := c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 100); !strings.Contains(log, "action=trust res="+name) {
+		if log := c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 100); !strings.Contains(log, "action=mark-up-to-date res="+name) {
 			t.Errorf("the doctor did not repair %s:\n%s", name, log)
 		}
 	}

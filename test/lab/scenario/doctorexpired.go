@@ -53,7 +53,7 @@ func expiredDiscard(ctx context.Context, t *testing.T, l *vm.Lab) {
 	script(ctx, t, one, "sleep 280") // the request expires after five minutes
 	c.await(ctx, t, "the request to expire", func() (bool, string) {
 		log := one.DaemonLog(ctx, vm.BinarySatellite, 100)
-		return strings.Contains(log, "take back that data is given up"), log
+		return strings.Contains(log, "cancel discarding local data"), log
 	})
 	setReplicationLink("up")
 	c.await(ctx, t, "the doctor to offer both survivors again", func() (bool, string) {

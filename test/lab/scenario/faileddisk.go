@@ -17,7 +17,7 @@ func failedDisk(ctx context.Context, t *testing.T, l *vm.Lab) {
 	l.Node(3).PowerOff()
 	script(ctx, t, l.Node(1), breakDisk)
 	want := overwrite(ctx, t, l.Node(2), dev)
-	c.awaitExplained(ctx, t, "does not connect to node 'n3'")
+	c.awaitExplained(ctx, t, "is isolated from node 'n3'")
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Partition(ctx, 2, 3))
 	noError(t, l.Node(3).StartSatellite(ctx))

@@ -32,7 +32,7 @@ func formerDiskless(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitWrites(ctx, t, l.Node(2))
 
 	c.client(ctx, t, "resource", "delete", "n1", "vol", "--async")
-	c.awaitExplained(ctx, t, "the quorum needs its vote")
+	c.awaitExplained(ctx, t, "quorum depends on this replica's vote")
 	c.awaitWrites(ctx, t, l.Node(2))
 	c.powerOnThird(ctx, t)
 	c.awaitOnline(ctx, t)

@@ -64,7 +64,7 @@ func gatewayTwoTargets(ctx context.Context, t *testing.T, l *vm.Lab) {
 	everywhere(ctx, t, l, "echo '# by hand' >>/etc/drbd-reactor.d/linstor-gateway-nvmeof-other.toml")
 	c.await(ctx, t, "the problem to be listed", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "gateway", "nvme", "list")
-		return strings.Contains(out, "somebody has changed"), out
+		return strings.Contains(out, "has been modified"), out
 	})
 	script(ctx, t, client, "nvme disconnect -n "+other)
 	everywhere(ctx, t, l, "sed -i '/^# by hand$/d' /etc/drbd-reactor.d/linstor-gateway-nvmeof-other.toml")

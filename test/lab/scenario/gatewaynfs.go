@@ -22,7 +22,7 @@ func gatewaySeveralNFS(ctx context.Context, t *testing.T, l *vm.Lab) {
 		options: []string{"--implementation", "ganesha"}})
 	user := l.Node(3)
 	script(ctx, t, user, "ip address add 10.77.0.97/24 dev eth0; mount -t nfs4 "+serviceIP+":/srv/gateway-exports/share /mnt"+load+keepLocked)
-	for args, want := range map[string]string{"create bad 10.77.0.97/24 32M": "is in use", "create bad 192.0.2.9/24 32M": "network of the nodes", "delete -f share": "10.77.0.3"} {
+	for args, want := range map[string]string{"create bad 10.77.0.97/24 32M": "is in use", "create bad 192.0.2.9/24 32M": "subnet of the nodes", "delete -f share": "10.77.0.3"} {
 		if out := script(ctx, t, l.Node(1), "holdfast gateway nfs "+args+" 2>&1 || true"); !strings.Contains(out, want) {
 			t.Fatalf("%s printed: %s", args, out)
 		}

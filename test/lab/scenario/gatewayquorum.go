@@ -95,7 +95,7 @@ func gatewayReplicationLost(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.mountTargets(ctx, t, names, []targetAccess{iscsiAccess(), nvmeAccess(), nfsAccess()})
 	// A new target is unserved until its services have started; nothing else may be critical.
 	if got := script(ctx, t, l.Node(1),
-		"rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'runs on' || true"); got != "" {
+		"rm /run/watch; grep -F '[critical]' /run/alerts | grep -v 'not running on any node' || true"); got != "" {
 		t.Errorf("creating the targets raised critical alerts:\n%s", got)
 	}
 	each(appendRecords)

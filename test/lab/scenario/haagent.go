@@ -27,7 +27,7 @@ func haAgentDecides(ctx context.Context, t *testing.T, l *vm.Lab) {
 	user, dev := l.Node(3), c.device(ctx, t, l.Node(3), "vol")
 	want := overwrite(ctx, t, user, dev)
 	script(ctx, t, user, "setsid sleep infinity <>"+dev+" >/dev/null 2>&1 &")
-	c.awaitDecision(ctx, t, "vol stays: node n3 answers")
+	c.awaitDecision(ctx, t, "vol does not fail over: node n3 is online")
 
 	noError(t, user.KillDaemon(ctx, vm.BinarySatellite))
 	c.awaitDecision(ctx, t, "is still connected to node n3")
@@ -37,7 +37,7 @@ func haAgentDecides(ctx context.Context, t *testing.T, l *vm.Lab) {
 		out, _ := l.Node(2).Shell(ctx, "drbdsetup status vol")
 		return strings.Contains(out, "n3 connection:Connecting"), out
 	})
-	c.awaitDecision(ctx, t, "vol stays: node n1 is still connected to node n3")
+	c.awaitDecision(ctx, t, "vol does not fail over: node n1 is still connected to node n3")
 	noError(t, l.Heal(ctx))
 	c.awaitDisks(ctx, t, "vol", diskless, upToDate, upToDate)
 

@@ -27,7 +27,7 @@ func replicaAddedSatelliteDown(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	noError(t, l.Node(2).KillDaemon(ctx, vm.BinarySatellite))
 	c.client(ctx, t, "resource", "create", "n3", "vol", "--storage-pool", pool, "--async")
-	c.awaitExplained(ctx, t, "the replica waits for node 'n2'")
+	c.awaitExplained(ctx, t, "the replica is waiting for node 'n2'")
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	want := overwrite(ctx, t, l.Node(2), dev)
 	c.awaitDisks(ctx, t, "vol", upToDate+" Connecting", upToDate, "")
@@ -56,7 +56,7 @@ func replicaAddedNodeIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 		return strings.Contains(out, "OFFLINE"), out
 	})
 	c.client(ctx, t, "resource", "toggle-disk", "n3", "vol", "--storage-pool", pool, "--async")
-	c.awaitExplained(ctx, t, "does not connect to node 'n2'")
+	c.awaitExplained(ctx, t, "is isolated from node 'n2'")
 	c.await(ctx, t, "the new replica", func() (bool, string) {
 		r := c.kernel(ctx, t, l.Node(3))["vol"]
 		return len(r.Devices) == 1 && r.Devices[0].Disk == upToDate, fmt.Sprint(r)

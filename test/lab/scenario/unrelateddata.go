@@ -22,7 +22,7 @@ for peer in 0 1 2; do
 	drbdmeta --force --node-id $peer %s v09 /dev/vg/vol_00000 internal set-gi 1111111111111110:0000000000000000:0000000000000000:0000000000000000:0:0
 done`, minor))
 	noError(t, n.StartSatellite(ctx))
-	const advice = "Delete the replica of n3 and create it again"
+	const advice = "Delete the replica on n3 and create it again"
 	c.await(ctx, t, "the doctor to stop retrying", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "doctor", "vol")
 		return strings.Contains(strings.Join(strings.Fields(out), " "), advice), out

@@ -46,7 +46,7 @@ func TestBackupAndRestore(t *testing.T) {
 			t.Errorf("info = %+v", info)
 		}
 
-		if status, resp := c.Call("DELETE", clustertest.BackupsPath+"?id="+full.ID, nil); status < 400 || !strings.Contains(string(resp), "rests on it") {
+		if status, resp := c.Call("DELETE", clustertest.BackupsPath+"?id="+full.ID, nil); status < 400 || !strings.Contains(string(resp), "is an incremental of it") {
 			t.Errorf("deleting the base backup returned %d %s", status, resp)
 		}
 		c.Must("DELETE", clustertest.BackupsPath+"?all=true&dryrun=true", nil)

@@ -107,12 +107,13 @@ func TestBackupCannotBeRestored(t *testing.T) {
 		defer c.Close()
 		full := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		inc := c.BackUp(v1.BackupCreate{RscName: "aa"})
+		missingBase := "its base backup '" + full.ID + "' is missing"
 		expectRestoreRejected := func(to, pool, want string) {
 			t.Helper()
 			c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: to, NodeName: "n3", StorPoolMap: map[string]string{"pool": pool}}, want)
 		}
 		expectRestoreRejected("bb", "pool", "already exists")
-		expectRestoreRejected("back", "nope", "does not exist there")
+		expectRestoreRejected("back", "nope", "does not exist on that node")
 		expectRestoreRejected("back", "DfltDisklessStorPool", "its kind is DISKLESS")
 		huge := fmt.Sprintf(`"snapshotAllocatedSize":%d,"snapshotUsableSize"`, int64(1)<<50)
 		meta := strings.NewReplacer(`"snapshotAllocatedSize"`, `"former"`, `"snapshotUsableSize"`, huge).Replace(string(c.Bucket.Object(inc.S3.MetaName)))
@@ -121,14 +122,14 @@ func TestBackupCannotBeRestored(t *testing.T) {
 		if err := c.Bucket.Delete(t.Context(), full.S3.MetaName); err != nil {
 			t.Fatal(err)
 		}
-		expectRestoreRejected("back", "pool", "on which it rests")
+		expectRestoreRejected("back", "pool", missingBase)
 		if _, exists := c.World().Definitions.Get("back"); exists {
 			t.Error("a rejected restore left its resource definition behind")
 		}
 		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", RestoreTestCron: "* * * * *"})
 		c.Must("PUT", clustertest.BackupsPath+"/schedule/trial/enable", v1.BackupSchedule{RscName: "aa"})
 		time.Sleep(2 * time.Minute)
-		if causes := backupAlertCauses(c); !strings.Contains(causes, "on which it rests") {
+		if causes := backupAlertCauses(c); !strings.Contains(causes, missingBase) {
 			t.Errorf("alert after the restore test of a broken chain = %q", causes)
 		}
 	})

@@ -26,7 +26,7 @@ func TestForcedRestore(t *testing.T) {
 		in := v1.BackupRestore{SrcRscName: "aa", TargetRscName: "aa", NodeName: "n3", ForceRestore: true}
 		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", in, "AllowForceRestore")
 		allowForceRestore(c, "aa")
-		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", in, "no replica with a disk")
+		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", in, "no diskful replica")
 		in.NodeName = "n2"
 		expectSettled := func(want string) {
 			t.Helper()

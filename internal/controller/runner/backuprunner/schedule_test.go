@@ -84,6 +84,9 @@ func TestScheduledBackups(t *testing.T) {
 // TestFiftyDueAtOnce checks that fifty resources that are due in the same minute are all backed up, with
 // limited concurrency on each node.
 func TestFiftyDueAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipping the backups of fifty resources in short mode")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.ForBackups(t)
 		defer c.Close()

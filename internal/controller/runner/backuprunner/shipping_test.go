@@ -178,7 +178,7 @@ func TestShipWithLinstorProtocol(t *testing.T) {
 			rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: to})
 			return awaitShipment(t, src, rcs[0].ObjRefs["Snapshot"])
 		}
-		if b := ship("copy"); b.Success || !strings.Contains(b.FailMessages, "not known here") {
+		if b := ship("copy"); b.Success || !strings.Contains(b.FailMessages, "' is unknown") {
 			t.Errorf("shipment to a cluster that does not know the source: %+v", b)
 		}
 		id := cluster.Get[map[string]string](src, "/v1/controller/properties")["Cluster/LocalID"]

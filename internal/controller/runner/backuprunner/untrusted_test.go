@@ -44,12 +44,12 @@ func TestBackupForgedManifests(t *testing.T) {
 			change func(*backupmanifest.Manifest)
 			want   string
 		}{
-			"nodata": {func(m *backupmanifest.Manifest) { m.Volumes = nil }, "names no object"},
+			"nodata": {func(m *backupmanifest.Manifest) { m.Volumes = nil }, "lists no object"},
 			"cut":    {func(m *backupmanifest.Manifest) { m.Holdfast.Parts[genuine.Vlms[0].S3.Key][0].Bytes++ }, "were written"},
 			"huge": {func(m *backupmanifest.Manifest) {
 				m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{SizeKiB: 1 << 62}
 			}, "too large"},
-			"empty": {func(m *backupmanifest.Manifest) { m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{} }, "no size"},
+			"empty": {func(m *backupmanifest.Manifest) { m.Definition.Volumes["0"] = backupmanifest.VolumeDefinition{} }, "not a valid volume size"},
 			"layer": {func(m *backupmanifest.Manifest) { m.Layers.Kind = "evil" }, "not valid"},
 			"slots": {func(m *backupmanifest.Manifest) { m.Layers.PeerSlots = 1000 }, "not valid"},
 		} {
@@ -114,7 +114,7 @@ func TestHoldfastRemoteRequiresCredentials(t *testing.T) {
 		defer src.Close()
 		defer dst.Close()
 		_, resp := src.Call("POST", "/v1/internal/backups/requestShip", v1.LinstorShipRequest{SrcClusterID: dst.World().Props()["Cluster/LocalID"]})
-		if !strings.Contains(string(resp), "No call without credentials") {
+		if !strings.Contains(string(resp), "Requests without credentials are not accepted") {
 			t.Errorf("response = %s", resp)
 		}
 	})

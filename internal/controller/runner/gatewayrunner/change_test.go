@@ -52,7 +52,7 @@ func TestTargetChecksOnNodes(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
 		c.stubCommand("ip", "10.0.0.99 via 192.168.0.1 dev eth0")
-		c.expectTargetRejected("POST", "iscsi", diskBody, "from a network of the nodes")
+		c.expectTargetRejected("POST", "iscsi", diskBody, "from a subnet of the nodes")
 		c.stubCommand("ip", "10.0.0.99 dev eth0 lladdr 52:54:00:00:00:09 REACHABLE")
 		c.expectTargetRejected("POST", "iscsi?dry_run=true", diskBody, "10.0.0.99 is in use")
 		c.expectTargetRejected("POST", "iscsi", diskBody, "10.0.0.99 is in use")

@@ -163,7 +163,7 @@ func TestInvalidTargets(t *testing.T) {
 			}
 		}
 		status, _, text := c.target("POST", "iscsi", `{"iqn":"`+diskTarget+`","service_ips":["10.0.0.91/24"],"resource_group":"three",`+volumes+`}`)
-		if status != http.StatusBadRequest || !strings.Contains(text, "not written by Holdfast") || !strings.Contains(text, "was taken back") {
+		if status != http.StatusBadRequest || !strings.Contains(text, "not written by Holdfast") || !strings.Contains(text, "the new target was removed") {
 			t.Errorf("with foreign files, the request returned %d: %s", status, text)
 		}
 		for n := range c.Services {
@@ -230,7 +230,7 @@ func TestTargetIsProtected(t *testing.T) {
 		time.Sleep(2 * time.Minute) // simulated time
 		const path, twoPrimaries = "/api/v2/iscsi/" + diskTarget, `{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`
 		for _, call := range [][4]string{
-			{"POST", "/api/v2/iscsi", body, "is not served"},
+			{"POST", "/api/v2/iscsi", body, "is not being served"},
 			{"POST", "/api/v2/iscsi", strings.Replace(body, "1048576", "2097152", 1), "exists"},
 			{"PUT", "/v1/resource-definitions/disk1", `{"override_props":{"DrbdOptions/Resource/quorum":"off"}}`, "quorum off"},
 			{"PUT", "/v1/resource-groups/three", twoPrimaries, "allow-two-primaries yes"},
@@ -239,9 +239,9 @@ func TestTargetIsProtected(t *testing.T) {
 			{"POST", "/api/v2/nfs", `{"name":"files","service_ip":"10.0.0.95/24","volumes":[{"number":1,"size_kib":1048576,"export_path":"/` + strings.Repeat("a", 256) + `"}]}`, "too long"},
 			{"POST", "/api/v2/nfs", `{"name":"files","service_ip":"10.0.0.95/24","implementation":"ganesha","allowed_ips":["10.0.0.0/24","::/0"]}`, "Field 'allowed_ips'"},
 			{"DELETE", "/v1/resource-definitions/disk1/volume-definitions/1", `{}`, "belongs to a target"},
-			{"PUT", path, `{"service_ips":["10.0.0.255/24"]}`, "no usable address"},
-			{"PUT", path, `{"service_ips":["10.0.0.0/24"]}`, "no usable address"},
-			{"PUT", path, `{"service_ips":["10.0.0.99/1"]}`, "no usable address"},
+			{"PUT", path, `{"service_ips":["10.0.0.255/24"]}`, "not a valid service address"},
+			{"PUT", path, `{"service_ips":["10.0.0.0/24"]}`, "not a valid service address"},
+			{"PUT", path, `{"service_ips":["10.0.0.99/1"]}`, "not a valid service address"},
 			{"PUT", path, `{"username":"u","password":"NULL12345678"}`, "Field 'password'"},
 		} {
 			if status, text := c.Call(call[0], call[1], json.RawMessage(call[2])); status < http.StatusBadRequest || !strings.Contains(string(text), call[3]) {

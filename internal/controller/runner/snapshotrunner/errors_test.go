@@ -33,9 +33,9 @@ func TestSnapshotErrors(t *testing.T) {
 			wantErr      []string
 		}{
 			{"duplicate name", nil, "POST", aa + "/snapshots", v1.Snapshot{Name: "S1"}, []string{"already exists"}},
-			{"pool without snapshot support", nil, "POST", "/v1/resource-definitions/thick/snapshots", v1.Snapshot{Name: "s2"}, []string{"kind LVM, which takes no snapshots", "LVM_THIN"}},
+			{"pool without snapshot support", nil, "POST", "/v1/resource-definitions/thick/snapshots", v1.Snapshot{Name: "s2"}, []string{"kind LVM, which does not support snapshots", "LVM_THIN"}},
 			{"one of several pools without snapshot support", nil, "POST", "/v1/actions/snapshot/multi",
-				v1.CreateMultiSnapshotRequest{Snapshots: []v1.Snapshot{{Name: "s2", ResourceName: "aa"}, {Name: "s2", ResourceName: "thick"}}}, []string{"takes no snapshots"}},
+				v1.CreateMultiSnapshotRequest{Snapshots: []v1.Snapshot{{Name: "s2", ResourceName: "aa"}, {Name: "s2", ResourceName: "thick"}}}, []string{"does not support snapshots"}},
 			{"delete the source of a running clone", func() { startFakeClone(t, c, "aa", "s1") }, "DELETE", aa, nil, []string{"'copy' is being cloned from it"}},
 			{"rollback while in use", func() { c.HoldOpen("n3") }, "POST", aa + "/snapshot-rollback/s1", nil, []string{"in use on node 'n3'"}},
 			{"pool nearly full", func() { c.Node("n1").Machine.Fill("/pool", 1<<20); sleep() }, "POST", aa + "/snapshots", v1.Snapshot{Name: "s2", Nodes: []string{"n1"}}, []string{"100 % full", "Extend the pool"}},

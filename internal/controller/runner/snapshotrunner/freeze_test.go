@@ -50,11 +50,11 @@ func TestSnapshotFreezesFileSystems(t *testing.T) {
 		controllerLost bool
 		data, response string
 	}{
-		"by default":      {data: "cached", response: "at the same moment"},
-		"turned off":      {property: "false", data: "before", response: "at the same moment"},
-		"DRBD freezes":    {drbd: "9.3.0", data: "before", response: "at the same moment"},
+		"by default":      {data: "cached", response: "at the same point in time"},
+		"turned off":      {property: "false", data: "before", response: "at the same point in time"},
+		"DRBD freezes":    {drbd: "9.3.0", data: "before", response: "at the same point in time"},
 		"freeze fails":    {failure: errors.New("too slow"), data: "before", response: "on node 'n3': too slow"},
-		"controller lost": {controllerLost: true, response: "not made"},
+		"controller lost": {controllerLost: true, response: "not created"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -44,6 +44,9 @@ func (o *outageStore) Apply(ctx context.Context, lease store.Lease, base uint64,
 
 // TestSnapshotOperationsEndAfterADatabaseOutage interrupts each of the three writes of an operation.
 func TestSnapshotOperationsEndAfterADatabaseOutage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("skipping the database outages in short mode")
+	}
 	for _, op := range []struct {
 		name, path string
 		body       any

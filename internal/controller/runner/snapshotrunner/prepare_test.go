@@ -32,7 +32,7 @@ func TestSnapshotPrepareTimeoutFollowsMaxPause(t *testing.T) {
 	for maxPause, want := range map[string]string{
 		"1":  "node 'n1' did not prepare it within 20s",
 		"10": "node 'n1' did not prepare it within 20s",
-		"20": "at the same moment",
+		"20": "at the same point in time",
 	} {
 		t.Run(maxPause, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

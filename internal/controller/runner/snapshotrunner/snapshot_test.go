@@ -227,7 +227,7 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 		c.AwaitDisks("aa", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		c.WriteData("n1", "before")
 		_, plan := c.Call("POST", "/v1/resource-definitions/aa/snapshots?dry_run=true", v1.Snapshot{Name: "s1"})
-		if !strings.Contains(string(plan), "that takes about 1s, as its directory is on ext4") {
+		if !strings.Contains(string(plan), "which takes about 1s because its directory is on ext4") {
 			t.Errorf("the plan does not say how long it takes: %s", plan)
 		}
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
@@ -235,7 +235,7 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 			t.Errorf("the snapshots hold %q and %q", c.SnapshotData("n1", "aa", "s1"), c.SnapshotData("n2", "aa", "s1"))
 		}
 		writeDuringCopy = true
-		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"}, "was written to while its data was copied")
+		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"}, "was written to while it was being copied")
 		writeDuringCopy = false
 		if err := c.Node("n2").Machine.Hold(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)

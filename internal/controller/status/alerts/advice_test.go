@@ -33,7 +33,7 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 			if got.Resources != want || got.Alerts[0].Severity != v1.AlertCritical {
 				t.Errorf("%v: status = %+v", layers, got)
 			}
-			clustertest.ExpectWarning(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk is added")
+			clustertest.ExpectWarning(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk was added")
 			c.ExpectAlerts("data is lost")
 			c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{clustertest.OnPool("n2", "pool")})
 			time.Sleep(time.Minute) // simulated time
@@ -47,7 +47,7 @@ func TestUnplacedDefinitionIsWarning(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
 		c.DefineResource("data", nil)
-		c.ExpectAlerts("No node has a copy")
+		c.ExpectAlerts("No node has a diskful replica")
 		if got := c.AlertsOfKind(v1.AlertRedundancy); len(got) != 1 || got[0].Severity != v1.AlertWarning {
 			t.Errorf("alerts = %+v, want one warning", got)
 		}

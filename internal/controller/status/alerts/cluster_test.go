@@ -60,7 +60,7 @@ func TestStoppedSatellitesMeanUnknown(t *testing.T) {
 		if got := cluster.Get[v1.ClusterStatus](c, "/v1/status").Resources; got != (v1.ResourceCounts{Total: 1, Unknown: 1}) {
 			t.Errorf("resource counts = %+v", got)
 		}
-		c.ExpectAlerts("not known whether", "Node n1", "Node n2")
+		c.ExpectAlerts("unknown whether", "Node n1", "Node n2")
 	})
 }
 

@@ -126,7 +126,7 @@ func TestAddVolumeRejectedWithIsolatedPrimary(t *testing.T) {
 			c.Node("n3").Cut(satelliteCutOff)
 			c.Network.Isolate("n3")
 			time.Sleep(time.Minute) // simulated time
-			c.ExpectRejected("POST", volumes, volume, "node 'n3'", "connected to no node with a disk")
+			c.ExpectRejected("POST", volumes, volume, "node 'n3'", "not connected to any diskful node")
 			c.Node("n3").Cut(false)
 			c.Network.HealAll()
 			time.Sleep(time.Minute) // simulated time

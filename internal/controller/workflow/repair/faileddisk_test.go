@@ -44,7 +44,7 @@ func TestOnlyUpToDateReplicaOnFailedDisk(t *testing.T) {
 		for _, f := range c.Diagnosis("data").Findings {
 			findings += f.Message
 		}
-		for _, want := range []string{"unused disk of n1", "DrbdOptions/SkipDisk"} {
+		for _, want := range []string{"detached disk on n1", "DrbdOptions/SkipDisk"} {
 			if !strings.Contains(findings, want) {
 				t.Errorf("the doctor's findings do not contain %q: %s", want, findings)
 			}

@@ -292,7 +292,7 @@ func TestHealRequiresSnapshotCapableSatellite(t *testing.T) {
 		k.chooseSurvivor()
 		time.Sleep(20 * time.Minute)
 		d := k.Diagnosis("data")
-		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].Correction, "update") || k.data(k.loser) != "discarded" {
+		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].Correction, "upgrade") || k.data(k.loser) != "discarded" {
 			t.Errorf("pending %+v, %s has %q", d.Pending, k.loser, k.data(k.loser))
 		}
 	})

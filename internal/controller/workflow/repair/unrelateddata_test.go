@@ -29,12 +29,12 @@ func TestDoctorHandlesUnrelatedData(t *testing.T) {
 			for _, f := range c.Diagnosis("data").Findings {
 				findings += f.Message + " "
 			}
-			if strings.Contains(findings, "Delete the replica of n3 and create it again") {
+			if strings.Contains(findings, "Delete the replica on n3 and create it again") {
 				break
 			}
 			time.Sleep(time.Second) // simulated time
 		}
-		if !strings.Contains(findings, "Delete the replica of n3") {
+		if !strings.Contains(findings, "Delete the replica on n3") {
 			t.Fatalf("doctor findings = %q", findings)
 		}
 		t.Log(c.Must("DELETE", "/v1/resource-definitions/data/resources/n3", nil))

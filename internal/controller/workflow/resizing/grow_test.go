@@ -79,8 +79,8 @@ func TestReplicatedShrink(t *testing.T) {
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		const vd = "/v1/resource-definitions/data/volume-definitions/0"
 		size := int64(1 << 19)
-		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{SizeKiB: &size}, "smaller", "may hold data")
-		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{Flags: []string{"GROSS_SIZE"}}, "smaller", "GROSS_SIZE")
+		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{SizeKiB: &size}, "Cannot shrink", "may contain data")
+		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{Flags: []string{"GROSS_SIZE"}}, "Cannot shrink", "GROSS_SIZE")
 		if got := cluster.Get[v1.VolumeDefinition](c, vd); got.SizeKiB != 1<<20 || slices.Contains(got.Flags, "GROSS_SIZE") {
 			t.Errorf("volume definition = %+v", got)
 		}

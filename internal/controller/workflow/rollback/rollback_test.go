@@ -157,8 +157,8 @@ func TestRollbackResumesAutomatically(t *testing.T) {
 		if got := remainingSnapshots(t, c, "aa"); !strings.Contains(got, "safety-snap-") {
 			t.Errorf("no safety snapshot among %s", got)
 		}
-		c.ExpectRejected("POST", rollbackAA+"s1", nil, "under way")
-		c.ExpectRejected("DELETE", "/v1/resource-definitions/aa/snapshots/s1", nil, "under way")
+		c.ExpectRejected("POST", rollbackAA+"s1", nil, "in progress")
+		c.ExpectRejected("DELETE", "/v1/resource-definitions/aa/snapshots/s1", nil, "running rollback")
 		c.ExpectRejected("DELETE", "/v1/resource-definitions/aa", nil, "snapshot")
 		c.Node("n1").Machine.SetFaults(clustertest.FailCommands("cp"))
 		time.Sleep(time.Minute) // simulated time
@@ -183,7 +183,7 @@ func TestRollbackToSnapshotWithoutReplica(t *testing.T) {
 		b := c.BackUp(v1.BackupCreate{RscName: "bb"})
 		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "aa", NodeName: "n3", DownloadOnly: true})
 		time.Sleep(20 * time.Second)
-		c.ExpectActionableError("POST", "/v1/resource-definitions/aa/snapshot-rollback/"+b.OriginSnap, nil, "no replica with a disk")
+		c.ExpectActionableError("POST", "/v1/resource-definitions/aa/snapshot-rollback/"+b.OriginSnap, nil, "no diskful replica")
 		time.Sleep(time.Minute)
 		c.ExpectData("aa", "before", "n1", "n2")
 	})

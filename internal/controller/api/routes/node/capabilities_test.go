@@ -33,7 +33,7 @@ func TestNodeWithoutDRBD(t *testing.T) {
 			if unsupported != (n.Name == "bare") || unsupported && !explained {
 				t.Errorf("%s: reasons why DRBD is unsupported = %q", n.Name, reasons)
 			}
-			if warned := strings.Contains(strings.Join(n.Warnings, " "), "come to differ"); warned != (n.Name != "bare") {
+			if warned := strings.Contains(strings.Join(n.Warnings, " "), "silently diverge"); warned != (n.Name != "bare") {
 				t.Errorf("%s: warnings = %q", n.Name, n.Warnings)
 			}
 		}
@@ -41,7 +41,7 @@ func TestNodeWithoutDRBD(t *testing.T) {
 		for _, e := range cluster.Get[[]v1.Explanation](c, "/v1/explain/nodes/n1") {
 			explanation += e.Reason
 		}
-		if !strings.Contains(explanation, "9.2.18") || !strings.Contains(explanation, "come to differ") {
+		if !strings.Contains(explanation, "9.2.18") || !strings.Contains(explanation, "silently diverge") {
 			t.Errorf("explanation of node n1 = %q", explanation)
 		}
 		three, two := v1.FlexInt(3), v1.FlexInt(2)

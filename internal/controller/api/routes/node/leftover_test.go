@@ -26,7 +26,7 @@ func TestLeftoversOfLostNode(t *testing.T) {
 		c.Node("n3").Cut(false)
 		c.Register("n3")
 		time.Sleep(time.Minute) // simulated time
-		if node := cluster.Get[v1.Node](c, "/v1/nodes/n3"); !strings.Contains(strings.Join(node.Warnings, " "), "no replica for: old.") {
+		if node := cluster.Get[v1.Node](c, "/v1/nodes/n3"); !strings.Contains(strings.Join(node.Warnings, " "), "no replica: old.") {
 			t.Errorf("no warning about the leftovers on the node: %+v", node)
 		}
 		c.Spawn("three", "data")

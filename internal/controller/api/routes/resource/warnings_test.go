@@ -24,7 +24,7 @@ func TestSurplusAndLastReplicaAreReported(t *testing.T) {
 		}
 		three := v1.FlexInt(3)
 		got := c.Must("POST", "/v1/resource-definitions/data/autoplace", v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
-		if !hasMessage(got, "asks for 2: the surplus is removed again") {
+		if !hasMessage(got, "requests 2. Surplus replicas are removed") {
 			t.Errorf("response = %+v", got)
 		}
 		c.CreateGroupOne("n1")

@@ -53,7 +53,7 @@ func TestInvalidMetadataPool(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
 		const meta = "StorPoolNameDrbdMeta"
-		for pool, want := range map[string][]string{"nowhere": {meta, "not on node 'n1'", ".internal"}, model.DefaultDisklessPool: {meta, "DISKLESS", ".internal"}} {
+		for pool, want := range map[string][]string{"nowhere": {meta, "does not exist on node 'n1'", ".internal"}, model.DefaultDisklessPool: {meta, "DISKLESS", ".internal"}} {
 			c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{OverrideProps: map[string]string{meta: pool}})
 			c.ExpectRejected("POST", "/v1/resource-groups/two/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}}, want...)
 		}
