@@ -37,7 +37,18 @@ func retiredTerms(t *testing.T) map[string]string {
 
 // allowedTerms lists, by file, the retired terms that are data rather than prose.
 func allowedTerms() map[string][]string {
-	return map[string][]string{}
+	storedValue, unixUser := []string{"drill"}, []string{"nobody"}
+	return map[string][]string{
+		controller + "api/routes/schedule/enable.go":      storedValue,
+		shared + "model/transfer.go":                      storedValue,
+		satellite + "layer/filesystem/filesystem.go":      unixUser,
+		satellite + "layer/filesystem/filesystem_test.go": unixUser,
+		shared + "model/prop/catalog_test.go":             unixUser,
+		shared + "model/prop/table_filesystem.go":         unixUser,
+		"test/dbserver/dbserver.go":                       unixUser,
+		"test/simhost/tool_users.go":                      unixUser,
+		"test/simhost/tools_test.go":                      unixUser,
+	}
 }
 
 func readText(t *testing.T, name string) string {

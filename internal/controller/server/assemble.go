@@ -112,11 +112,11 @@ func exporter(cfg Config, db store.Store, eng *engine.Engine) rest.Exporter {
 }
 
 // guiFS returns the directory of LINBIT's GUI, which may be installed after the controller has started.
-func guiFS(folder string) fs.FS {
-	if folder == "" {
+func guiFS(dir string) fs.FS {
+	if dir == "" {
 		return nil
 	}
-	return os.DirFS(folder)
+	return os.DirFS(dir)
 }
 
 // reportBad creates an error report for the records that could not be read from the database.
