@@ -28,7 +28,9 @@ func (s *BackupService) Delete(ctx context.Context, remote string, opts ...Optio
 }
 
 // Restore starts restoring a backup.
-func (s *BackupService) Restore(ctx context.Context, remote string, r v1.BackupRestore, opts ...Option) (*Reply, error) {
+func (s *BackupService) Restore(
+	ctx context.Context, remote string, r v1.BackupRestore, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("remotes", remote, "backups", "restore"), r, opts)
 }
 
@@ -63,17 +65,23 @@ func (s *BackupService) EndReceive(ctx context.Context, id string, opts ...Optio
 }
 
 // LinstorBase asks a LINSTOR cluster which snapshot it already has.
-func (s *BackupService) LinstorBase(ctx context.Context, r v1.LinstorBaseRequest, opts ...Option) (v1.LinstorBase, error) {
+func (s *BackupService) LinstorBase(
+	ctx context.Context, r v1.LinstorBaseRequest, opts ...Option,
+) (v1.LinstorBase, error) {
 	return doJSON[v1.LinstorBase](ctx, s.c, http.MethodPost, path("internal", "backups", "requestPrevSnap"), r, opts)
 }
 
 // LinstorShip asks a LINSTOR cluster to receive a snapshot.
-func (s *BackupService) LinstorShip(ctx context.Context, r v1.LinstorShipRequest, opts ...Option) (v1.LinstorShip, error) {
+func (s *BackupService) LinstorShip(
+	ctx context.Context, r v1.LinstorShipRequest, opts ...Option,
+) (v1.LinstorShip, error) {
 	return doJSON[v1.LinstorShip](ctx, s.c, http.MethodPost, path("internal", "backups", "requestShip"), r, opts)
 }
 
 // LinstorReceive notifies a LINSTOR cluster of the address at which a node waits for that cluster's snapshot.
-func (s *BackupService) LinstorReceive(ctx context.Context, r v1.LinstorReceiveRequest, opts ...Option) (*Reply, error) {
+func (s *BackupService) LinstorReceive(
+	ctx context.Context, r v1.LinstorReceiveRequest, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("internal", "backups", "requestReceive"), r, opts)
 }
 
@@ -83,7 +91,9 @@ func (s *BackupService) LinstorDone(ctx context.Context, r v1.LinstorDone, opts 
 }
 
 // Info returns the sizes of a backup and whether it fits into the target pools.
-func (s *BackupService) Info(ctx context.Context, remote string, r v1.BackupInfoRequest, opts ...Option) (v1.BackupInfo, error) {
+func (s *BackupService) Info(
+	ctx context.Context, remote string, r v1.BackupInfoRequest, opts ...Option,
+) (v1.BackupInfo, error) {
 	return doJSON[v1.BackupInfo](ctx, s.c, http.MethodPost, path("remotes", remote, "backups", "info"), r, opts)
 }
 
@@ -94,17 +104,22 @@ func (s *BackupService) Queue(ctx context.Context, opts ...Option) (v1.BackupQue
 }
 
 // EnableSchedule enables scheduled backups to the remote.
-func (s *BackupService) EnableSchedule(ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option) (*Reply, error) {
+func (s *BackupService) EnableSchedule(
+	ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("remotes", remote, "backups", "schedule", schedule, "enable"), b, opts)
 }
 
 // DisableSchedule disables scheduled backups to the remote.
-func (s *BackupService) DisableSchedule(ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option) (*Reply, error) {
+func (s *BackupService) DisableSchedule(
+	ctx context.Context, remote, schedule string, b v1.BackupSchedule, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("remotes", remote, "backups", "schedule", schedule, "disable"), b, opts)
 }
 
 // DeleteSchedule removes the setting that EnableSchedule or DisableSchedule stored. It accepts the query
 // parameters "rsc_dfn_name" and "rsc_grp_name".
 func (s *BackupService) DeleteSchedule(ctx context.Context, remote, schedule string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("remotes", remote, "backups", "schedule", schedule, "delete"), nil, opts)
+	return s.c.change(ctx, http.MethodDelete, path("remotes", remote, "backups", "schedule", schedule, "delete"), nil,
+		opts)
 }

@@ -45,8 +45,10 @@ func connect(t *testing.T, cfg client.Config) *client.Client {
 func TestParseEndpoint(t *testing.T) {
 	for in, want := range map[string]string{
 		"ctrl": "linstor://ctrl:3370", "ctrl:80": "linstor://ctrl:80", "linstor://ctrl": "linstor://ctrl:3370",
-		"linstor+ssl://ctrl": "linstor+ssl://ctrl:3371", "https://ctrl:1": "linstor+ssl://ctrl:1", "http://ctrl/": "linstor://ctrl:3370",
-		"[fd00::1]": "linstor://[fd00::1]:3370", "linstor://[fd00::1]:5": "linstor://[fd00::1]:5", "fd00::1": "linstor://[fd00::1]:3370",
+		"linstor+ssl://ctrl": "linstor+ssl://ctrl:3371", "https://ctrl:1": "linstor+ssl://ctrl:1",
+		"http://ctrl/": "linstor://ctrl:3370",
+		"[fd00::1]":    "linstor://[fd00::1]:3370", "linstor://[fd00::1]:5": "linstor://[fd00::1]:5",
+		"fd00::1": "linstor://[fd00::1]:3370",
 	} {
 		if got, err := client.ParseEndpoint(in); err != nil || got.String() != want {
 			t.Errorf("ParseEndpoint(%q) = %v, %v, want %s", in, got, err, want)
@@ -71,7 +73,10 @@ func TestRequests(t *testing.T) {
 		errOnly(c.Encryption.Enter(ctx, "pw")),
 		errOnly(c.Resources.ToggleDiskful(ctx, "r", "n", "pool")),
 		errOnly(c.Resources.Delete(ctx, "r", "n", client.KeepTieBreaker(), client.Wait(false))),
-		errOnly(c.StoragePools.Create(ctx, "n", v1.StoragePool{StoragePoolName: "p", ProviderKind: v1.ProviderKindLvm})),
+		errOnly(c.StoragePools.Create(ctx, "n", v1.StoragePool{
+			StoragePoolName: "p",
+			ProviderKind:    v1.ProviderKindLvm,
+		})),
 	}
 	if err := errors.Join(calls...); err != nil {
 		t.Fatal(err)
@@ -113,7 +118,8 @@ func TestAPIError(t *testing.T) {
 }
 
 func TestDryRun(t *testing.T) {
-	c, seen := serve(t, 200, `{"messages":[{"ret_code":1,"message":"m"}],"changes":[{"object":"node","name":"x","action":"destroy"}]}`)
+	c, seen := serve(t, 200,
+		`{"messages":[{"ret_code":1,"message":"m"}],"changes":[{"object":"node","name":"x","action":"destroy"}]}`)
 	r, err := c.Nodes.Delete(context.Background(), "x", client.DryRun())
 	if err != nil || r.Plan == nil {
 		t.Fatalf("reply %+v, error %v", r, err)
@@ -179,7 +185,8 @@ func TestSilentController(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if diff := cmp.Diff([]string{"GET /v1/controller/version", "DELETE /v1/nodes/n1", "DELETE /v1/nodes/n1"}, seen); diff != "" {
+	if diff := cmp.Diff([]string{"GET /v1/controller/version", "DELETE /v1/nodes/n1", "DELETE /v1/nodes/n1"},
+		seen); diff != "" {
 		t.Errorf("requests (-want +got):\n%s", diff)
 	}
 }
@@ -197,7 +204,10 @@ func TestChangeIsNotRepeated(t *testing.T) {
 	}))
 	defer reset.Close()
 	hits := 0
-	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { hits++; fmt.Fprint(w, `[]`) }))
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		hits++
+		fmt.Fprint(w, `[]`)
+	}))
 	defer other.Close()
 	c := connect(t, client.Config{Controllers: []string{reset.URL, other.URL}})
 	if _, err := c.Nodes.Create(context.Background(), v1.Node{Name: "n"}); err == nil || hits != 0 {
@@ -221,7 +231,12 @@ func TestRedirectToTLS(t *testing.T) {
 		http.Redirect(w, r, secure.URL+r.URL.Path, http.StatusFound)
 	}))
 	defer plain.Close()
-	c := connect(t, client.Config{Controllers: []string{plain.URL}, User: "u", Password: "secret", TLS: secure.Client().Transport.(*http.Transport).TLSClientConfig})
+	c := connect(t, client.Config{
+		Controllers: []string{plain.URL},
+		User:        "u",
+		Password:    "secret",
+		TLS:         secure.Client().Transport.(*http.Transport).TLSClientConfig,
+	})
 	if _, err := c.Nodes.List(context.Background()); err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +252,12 @@ func TestPasswordNeedsTLS(t *testing.T) {
 	if _, err := c.Nodes.List(context.Background()); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("error %v", err)
 	}
-	c = connect(t, client.Config{Controllers: []string{srv.URL}, User: "u", Password: "secret", AllowInsecureAuth: true})
+	c = connect(t, client.Config{
+		Controllers:       []string{srv.URL},
+		User:              "u",
+		Password:          "secret",
+		AllowInsecureAuth: true,
+	})
 	if _, err := c.Nodes.List(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -263,10 +283,13 @@ func TestTimeout(t *testing.T) {
 func TestEvents(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Last-Event-ID") == "current" {
-			fmt.Fprint(w, "event: may-promote-change\nid: 1\ndata: {\"resource_name\":\"r\",\"may_promote\":true}\n\n: ping\n\n")
+			fmt.Fprint(w, "event: may-promote-change\nid: 1\ndata: {\"resource_name\":\"r\",\"may_promote\":true}\n\n"+
+				": ping\n\n")
 			return
 		}
-		fmt.Fprint(w, "event: node-modified\r\ndata: {\"old_node\":{\"name\":\"a\"},\"new_node\":{\"name\":\"b\"}}\r\n\r\nevent: node-create\ndata: {\"node\":{\"name\":\"c\"}}\n\nevent: node-delete\ndata: {\"name\":\"d\"}\n\n")
+		fmt.Fprint(w, "event: node-modified\r\n"+
+			"data: {\"old_node\":{\"name\":\"a\"},\"new_node\":{\"name\":\"b\"}}\r\n\r\nevent: node-create\n"+
+			"data: {\"node\":{\"name\":\"c\"}}\n\nevent: node-delete\ndata: {\"name\":\"d\"}\n\n")
 	}))
 	defer srv.Close()
 	c := connect(t, client.Config{Controllers: []string{srv.URL}})

@@ -16,21 +16,31 @@ func (s *ConnectionService) Nodes(ctx context.Context, opts ...Option) ([]v1.Nod
 }
 
 // ModifyNodes changes properties between two nodes.
-func (s *ConnectionService) ModifyNodes(ctx context.Context, nodeA, nodeB string, m v1.NodeConnectionModify, opts ...Option) (*Reply, error) {
+func (s *ConnectionService) ModifyNodes(
+	ctx context.Context, nodeA, nodeB string, m v1.NodeConnectionModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("node-connections", nodeA, nodeB), m, opts)
 }
 
 // Resources returns the connections of a resource.
-func (s *ConnectionService) Resources(ctx context.Context, resource string, opts ...Option) ([]v1.ResourceConnection, error) {
+func (s *ConnectionService) Resources(
+	ctx context.Context, resource string, opts ...Option,
+) ([]v1.ResourceConnection, error) {
 	return get[[]v1.ResourceConnection](ctx, s.c, path("resource-definitions", resource, "resource-connections"), opts)
 }
 
 // Resource returns one connection.
-func (s *ConnectionService) Resource(ctx context.Context, resource, nodeA, nodeB string, opts ...Option) (v1.ResourceConnection, error) {
-	return get[v1.ResourceConnection](ctx, s.c, path("resource-definitions", resource, "resource-connections", nodeA, nodeB), opts)
+func (s *ConnectionService) Resource(
+	ctx context.Context, resource, nodeA, nodeB string, opts ...Option,
+) (v1.ResourceConnection, error) {
+	return get[v1.ResourceConnection](ctx, s.c,
+		path("resource-definitions", resource, "resource-connections", nodeA, nodeB), opts)
 }
 
 // ModifyResource changes properties of one connection.
-func (s *ConnectionService) ModifyResource(ctx context.Context, resource, nodeA, nodeB string, m v1.ResourceConnectionModify, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "resource-connections", nodeA, nodeB), m, opts)
+func (s *ConnectionService) ModifyResource(
+	ctx context.Context, resource, nodeA, nodeB string, m v1.ResourceConnectionModify, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "resource-connections", nodeA, nodeB),
+		m, opts)
 }

@@ -36,7 +36,9 @@ func (s *ControllerService) PropertiesInfo(ctx context.Context, opts ...Option) 
 }
 
 // AllPropertiesInfo returns the properties of all kinds of objects.
-func (s *ControllerService) AllPropertiesInfo(ctx context.Context, opts ...Option) (map[string]map[string]v1.PropsInfo, error) {
+func (s *ControllerService) AllPropertiesInfo(
+	ctx context.Context, opts ...Option,
+) (map[string]map[string]v1.PropsInfo, error) {
 	return get[map[string]map[string]v1.PropsInfo](ctx, s.c, path("controller", "properties", "info", "all"), opts)
 }
 
@@ -52,16 +54,20 @@ func (s *ControllerService) SetConfig(ctx context.Context, cfg v1.ControllerConf
 
 // BackupDatabase creates a database backup.
 func (s *ControllerService) BackupDatabase(ctx context.Context, name string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("controller", "backup", "db"), v1.DatabaseBackupRequest{BackupName: name}, opts)
+	return s.c.change(ctx, http.MethodPost, path("controller", "backup", "db"),
+		v1.DatabaseBackupRequest{BackupName: name}, opts)
 }
 
 // ExportDatabase writes the database as a portable file.
 func (s *ControllerService) ExportDatabase(ctx context.Context, name string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("controller", "database", "export"), v1.DatabaseBackupRequest{BackupName: name}, opts)
+	return s.c.change(ctx, http.MethodPost, path("controller", "database", "export"),
+		v1.DatabaseBackupRequest{BackupName: name}, opts)
 }
 
 // QueryMaxVolumeSize returns the largest volume per pool for the given filter.
-func (s *ControllerService) QueryMaxVolumeSize(ctx context.Context, f v1.AutoSelectFilter, opts ...Option) (v1.MaxVolumeSizes, error) {
+func (s *ControllerService) QueryMaxVolumeSize(
+	ctx context.Context, f v1.AutoSelectFilter, opts ...Option,
+) (v1.MaxVolumeSizes, error) {
 	return doJSON[v1.MaxVolumeSizes](ctx, s.c, http.MethodOptions, path("query-max-volume-size"), f, opts)
 }
 
@@ -76,7 +82,9 @@ func (s *ControllerService) CreateToken(ctx context.Context, t v1.CreateAuthToke
 }
 
 // ModifyToken changes a token.
-func (s *ControllerService) ModifyToken(ctx context.Context, id int64, t v1.ModifyAuthToken, opts ...Option) (*Reply, error) {
+func (s *ControllerService) ModifyToken(
+	ctx context.Context, id int64, t v1.ModifyAuthToken, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("controller", "auth", "token", num(id)), t, opts)
 }
 
@@ -86,7 +94,9 @@ func (s *ControllerService) DeleteToken(ctx context.Context, id int64, opts ...O
 }
 
 // InitTokenAuth enables token authentication.
-func (s *ControllerService) InitTokenAuth(ctx context.Context, r v1.InitAuthTokenRequest, opts ...Option) (*Reply, error) {
+func (s *ControllerService) InitTokenAuth(
+	ctx context.Context, r v1.InitAuthTokenRequest, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("controller", "auth", "initialize-token-auth"), r, opts)
 }
 
@@ -117,6 +127,8 @@ func (s *ControllerService) SosReport(ctx context.Context, opts ...Option) (*Rep
 }
 
 // DownloadSosReport is like SosReport, but returns the content and the name of the file.
-func (s *ControllerService) DownloadSosReport(ctx context.Context, opts ...Option) (content []byte, name string, err error) {
+func (s *ControllerService) DownloadSosReport(
+	ctx context.Context, opts ...Option,
+) (content []byte, name string, err error) {
 	return s.c.download(ctx, path("sos-report", "download"), opts)
 }

@@ -21,6 +21,8 @@ func (s *DoctorService) Get(ctx context.Context, resource string, opts ...Option
 }
 
 // Repair reconnects the nodes of a resource.
-func (s *DoctorService) Repair(ctx context.Context, resource string, o v1.DoctorRequest, opts ...Option) (*Reply, error) {
+func (s *DoctorService) Repair(
+	ctx context.Context, resource string, o v1.DoctorRequest, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "doctor"), o, opts)
 }

@@ -17,7 +17,8 @@ func (s *EncryptionService) Status(ctx context.Context, opts ...Option) (v1.Pass
 
 // Create sets the first passphrase.
 func (s *EncryptionService) Create(ctx context.Context, passphrase string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("encryption", "passphrase"), v1.PassPhraseCreate{NewPassphrase: passphrase}, opts)
+	return s.c.change(ctx, http.MethodPost, path("encryption", "passphrase"),
+		v1.PassPhraseCreate{NewPassphrase: passphrase}, opts)
 }
 
 // Modify changes the passphrase.

@@ -75,7 +75,8 @@ func ParseEndpoint(s string) (Endpoint, error) {
 	case "linstor+ssl", "linstor+tls", "linstors", "https":
 		e.TLS, e.Port = true, DefaultTLSPort
 	default:
-		return e, fmt.Errorf("controller %q: unknown scheme %q, use linstor://, linstor+ssl://, http:// or https://", s, scheme)
+		return e, fmt.Errorf("controller %q: unknown scheme %q, use linstor://, linstor+ssl://, http:// or https://",
+			s, scheme)
 	}
 	rest, path, _ := strings.Cut(rest, "/")
 	if strings.Trim(path, "/") != "" {
@@ -112,7 +113,7 @@ func splitHostPort(s string) (host, port string, err error) {
 	if host == "" {
 		return "", "", fmt.Errorf("the host is missing")
 	}
-	if strings.ContainsAny(host, " \t/?#[]") || strings.Contains(host, ":") && !isIPv6(host) {
+	if strings.ContainsAny(host, " \t/?#[]") || (strings.Contains(host, ":") && !isIPv6(host)) {
 		return "", "", fmt.Errorf("%q is not a valid host name", host)
 	}
 	if port != "" {

@@ -17,7 +17,8 @@ func (s *ErrorReportService) List(ctx context.Context, opts ...Option) ([]v1.Err
 
 // Get returns one report with its text.
 func (s *ErrorReportService) Get(ctx context.Context, id string, opts ...Option) (v1.ErrorReport, error) {
-	return getOne[v1.ErrorReport](ctx, s.c, path("error-reports", id), append([]Option{Query("withContent", "true")}, opts...))
+	return getOne[v1.ErrorReport](ctx, s.c, path("error-reports", id),
+		append([]Option{Query("withContent", "true")}, opts...))
 }
 
 // Delete removes the reports that match.

@@ -40,12 +40,16 @@ func (s *GatewayService) List(ctx context.Context, p GatewayProtocol, opts ...Op
 }
 
 // Create creates a target and its resource.
-func (s *GatewayService) Create(ctx context.Context, p GatewayProtocol, t v1.GatewayTarget, opts ...Option) (*Reply, error) {
+func (s *GatewayService) Create(
+	ctx context.Context, p GatewayProtocol, t v1.GatewayTarget, opts ...Option,
+) (*Reply, error) {
 	return s.change(ctx, http.MethodPost, p.path(), t, opts)
 }
 
 // Modify changes the addresses, clients or secrets of a target.
-func (s *GatewayService) Modify(ctx context.Context, p GatewayProtocol, id string, t v1.GatewayTarget, opts ...Option) (*Reply, error) {
+func (s *GatewayService) Modify(
+	ctx context.Context, p GatewayProtocol, id string, t v1.GatewayTarget, opts ...Option,
+) (*Reply, error) {
 	return s.change(ctx, http.MethodPut, p.path(id), t, opts)
 }
 
@@ -81,12 +85,16 @@ func (s *GatewayService) Health(ctx context.Context, opts ...Option) ([]v1.Gatew
 }
 
 // PutVolume adds a volume to a target, or grows it.
-func (s *GatewayService) PutVolume(ctx context.Context, p GatewayProtocol, id string, v v1.GatewayVolume, opts ...Option) (*Reply, error) {
+func (s *GatewayService) PutVolume(
+	ctx context.Context, p GatewayProtocol, id string, v v1.GatewayVolume, opts ...Option,
+) (*Reply, error) {
 	return s.change(ctx, http.MethodPut, p.path(id, strconv.Itoa(v.Number)), v, opts)
 }
 
 // DeleteVolume deletes a volume of a target, including its data.
-func (s *GatewayService) DeleteVolume(ctx context.Context, p GatewayProtocol, id string, number int, opts ...Option) (*Reply, error) {
+func (s *GatewayService) DeleteVolume(
+	ctx context.Context, p GatewayProtocol, id string, number int, opts ...Option,
+) (*Reply, error) {
 	return s.change(ctx, http.MethodDelete, p.path(id, strconv.Itoa(number)), nil, opts)
 }
 

@@ -21,7 +21,9 @@ func (s *KeyValueService) Get(ctx context.Context, instance string, opts ...Opti
 }
 
 // Modify sets and removes keys. It creates the instance if necessary.
-func (s *KeyValueService) Modify(ctx context.Context, instance string, m v1.KeyValueStoreModify, opts ...Option) (*Reply, error) {
+func (s *KeyValueService) Modify(
+	ctx context.Context, instance string, m v1.KeyValueStoreModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("key-value-store", instance), m, opts)
 }
 

@@ -86,7 +86,9 @@ func (s *NodeService) Config(ctx context.Context, name string, opts ...Option) (
 }
 
 // SetConfig changes the satellite's log levels.
-func (s *NodeService) SetConfig(ctx context.Context, name string, cfg v1.SatelliteConfig, opts ...Option) (*Reply, error) {
+func (s *NodeService) SetConfig(
+	ctx context.Context, name string, cfg v1.SatelliteConfig, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", name, "config"), cfg, opts)
 }
 
@@ -101,12 +103,16 @@ func (s *NodeService) Interface(ctx context.Context, node, name string, opts ...
 }
 
 // CreateInterface adds a network interface.
-func (s *NodeService) CreateInterface(ctx context.Context, node string, i v1.NetInterface, opts ...Option) (*Reply, error) {
+func (s *NodeService) CreateInterface(
+	ctx context.Context, node string, i v1.NetInterface, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("nodes", node, "net-interfaces"), i, opts)
 }
 
 // ModifyInterface changes a network interface.
-func (s *NodeService) ModifyInterface(ctx context.Context, node, name string, i v1.NetInterface, opts ...Option) (*Reply, error) {
+func (s *NodeService) ModifyInterface(
+	ctx context.Context, node, name string, i v1.NetInterface, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", node, "net-interfaces", name), i, opts)
 }
 

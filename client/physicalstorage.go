@@ -16,11 +16,15 @@ func (s *PhysicalStorageService) List(ctx context.Context, opts ...Option) ([]v1
 }
 
 // ListNode returns the unused devices of one node.
-func (s *PhysicalStorageService) ListNode(ctx context.Context, node string, opts ...Option) ([]v1.PhysicalStorageNode, error) {
+func (s *PhysicalStorageService) ListNode(
+	ctx context.Context, node string, opts ...Option,
+) ([]v1.PhysicalStorageNode, error) {
 	return get[[]v1.PhysicalStorageNode](ctx, s.c, path("physical-storage", node), opts)
 }
 
 // Create creates a device pool and, if requested, a storage pool on it.
-func (s *PhysicalStorageService) Create(ctx context.Context, node string, p v1.PhysicalStorageCreate, opts ...Option) (*Reply, error) {
+func (s *PhysicalStorageService) Create(
+	ctx context.Context, node string, p v1.PhysicalStorageCreate, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("physical-storage", node), p, opts)
 }

@@ -46,7 +46,9 @@ func (s *RemoteService) CreateLinstor(ctx context.Context, r v1.LinstorRemote, o
 }
 
 // ModifyLinstor changes a LINSTOR remote.
-func (s *RemoteService) ModifyLinstor(ctx context.Context, name string, r v1.LinstorRemote, opts ...Option) (*Reply, error) {
+func (s *RemoteService) ModifyLinstor(
+	ctx context.Context, name string, r v1.LinstorRemote, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("remotes", "linstor", name), r, opts)
 }
 

@@ -26,17 +26,23 @@ func (s *ResourceService) Get(ctx context.Context, resource, node string, opts .
 }
 
 // Create creates replicas on several nodes at once.
-func (s *ResourceService) Create(ctx context.Context, resource string, r []v1.ResourceCreate, opts ...Option) (*Reply, error) {
+func (s *ResourceService) Create(
+	ctx context.Context, resource string, r []v1.ResourceCreate, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources"), r, opts)
 }
 
 // CreateOn creates a replica on one node.
-func (s *ResourceService) CreateOn(ctx context.Context, resource, node string, r v1.ResourceCreate, opts ...Option) (*Reply, error) {
+func (s *ResourceService) CreateOn(
+	ctx context.Context, resource, node string, r v1.ResourceCreate, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node), r, opts)
 }
 
 // Modify changes the properties of a replica.
-func (s *ResourceService) Modify(ctx context.Context, resource, node string, m v1.ResourceModify, opts ...Option) (*Reply, error) {
+func (s *ResourceService) Modify(
+	ctx context.Context, resource, node string, m v1.ResourceModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "resources", node), m, opts)
 }
 
@@ -46,44 +52,66 @@ func (s *ResourceService) Delete(ctx context.Context, resource, node string, opt
 }
 
 // Autoplace places replicas until there are enough.
-func (s *ResourceService) Autoplace(ctx context.Context, resource string, r v1.AutoPlaceRequest, opts ...Option) (*Reply, error) {
+func (s *ResourceService) Autoplace(
+	ctx context.Context, resource string, r v1.AutoPlaceRequest, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "autoplace"), r, opts)
 }
 
 // MakeAvailable makes the data usable on the node, diskless if that is enough.
-func (s *ResourceService) MakeAvailable(ctx context.Context, resource, node string, r v1.ResourceMakeAvailable, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node, "make-available"), r, opts)
+func (s *ResourceService) MakeAvailable(
+	ctx context.Context, resource, node string, r v1.ResourceMakeAvailable, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node, "make-available"),
+		r, opts)
 }
 
 // Activate brings an inactive resource up.
 func (s *ResourceService) Activate(ctx context.Context, resource, node string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node, "activate"), nil, opts)
+	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node, "activate"), nil,
+		opts)
 }
 
 // Deactivate takes a replica down and keeps its data.
 func (s *ResourceService) Deactivate(ctx context.Context, resource, node string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node, "deactivate"), nil, opts)
+	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "resources", node, "deactivate"),
+		nil, opts)
 }
 
 // ToggleDisk adds or removes the disk of a replica.
-func (s *ResourceService) ToggleDisk(ctx context.Context, resource, node string, r v1.ToggleDiskRequest, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "resources", node, "toggle-disk"), r, opts)
+func (s *ResourceService) ToggleDisk(
+	ctx context.Context, resource, node string, r v1.ToggleDiskRequest, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "resources", node, "toggle-disk"), r,
+		opts)
 }
 
 // ToggleDiskful makes the replica diskful in the given pool, or in the default pool if pool is empty. It uses
 // the endpoint that older controllers also support.
-func (s *ResourceService) ToggleDiskful(ctx context.Context, resource, node, pool string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, appendOptional(path("resource-definitions", resource, "resources", node, "toggle-disk", "diskful"), pool), nil, opts)
+func (s *ResourceService) ToggleDiskful(
+	ctx context.Context, resource, node, pool string, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut,
+		appendOptional(path("resource-definitions", resource, "resources", node, "toggle-disk", "diskful"), pool), nil,
+		opts)
 }
 
 // ToggleDiskless makes the replica diskless. It uses the endpoint that older controllers also support.
-func (s *ResourceService) ToggleDiskless(ctx context.Context, resource, node, pool string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, appendOptional(path("resource-definitions", resource, "resources", node, "toggle-disk", "diskless"), pool), nil, opts)
+func (s *ResourceService) ToggleDiskless(
+	ctx context.Context, resource, node, pool string, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut,
+		appendOptional(path("resource-definitions", resource, "resources", node, "toggle-disk", "diskless"), pool), nil,
+		opts)
 }
 
 // MigrateDisk moves the disk of the replica on the node from to the replica on node.
-func (s *ResourceService) MigrateDisk(ctx context.Context, resource, node, from, pool string, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, appendOptional(path("resource-definitions", resource, "resources", node, "migrate-disk", from), pool), nil, opts)
+func (s *ResourceService) MigrateDisk(
+	ctx context.Context, resource, node, from, pool string, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut,
+		appendOptional(path("resource-definitions", resource, "resources", node, "migrate-disk", from), pool), nil,
+		opts)
 }
 
 // Volumes returns the volumes of a resource.
@@ -92,16 +120,24 @@ func (s *ResourceService) Volumes(ctx context.Context, resource, node string, op
 }
 
 // Volume returns one volume.
-func (s *ResourceService) Volume(ctx context.Context, resource, node string, nr int32, opts ...Option) (v1.Volume, error) {
+func (s *ResourceService) Volume(
+	ctx context.Context, resource, node string, nr int32, opts ...Option,
+) (v1.Volume, error) {
 	return get[v1.Volume](ctx, s.c, path("resource-definitions", resource, "resources", node, "volumes", num(nr)), opts)
 }
 
 // ModifyVolume changes a volume's properties.
-func (s *ResourceService) ModifyVolume(ctx context.Context, resource, node string, nr int32, m v1.VolumeModify, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "resources", node, "volumes", num(nr)), m, opts)
+func (s *ResourceService) ModifyVolume(
+	ctx context.Context, resource, node string, nr int32, m v1.VolumeModify, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut,
+		path("resource-definitions", resource, "resources", node, "volumes", num(nr)), m, opts)
 }
 
 // PropertiesInfo returns the properties that can be set on a resource.
-func (s *ResourceService) PropertiesInfo(ctx context.Context, resource string, opts ...Option) (map[string]v1.PropsInfo, error) {
-	return get[map[string]v1.PropsInfo](ctx, s.c, path("resource-definitions", resource, "resources", "properties", "info"), opts)
+func (s *ResourceService) PropertiesInfo(
+	ctx context.Context, resource string, opts ...Option,
+) (map[string]v1.PropsInfo, error) {
+	return get[map[string]v1.PropsInfo](ctx, s.c,
+		path("resource-definitions", resource, "resources", "properties", "info"), opts)
 }

@@ -21,7 +21,9 @@ func (s *ScheduleService) Create(ctx context.Context, d v1.Schedule, opts ...Opt
 }
 
 // Modify changes a schedule.
-func (s *ScheduleService) Modify(ctx context.Context, name string, m v1.ScheduleModify, opts ...Option) (*Reply, error) {
+func (s *ScheduleService) Modify(
+	ctx context.Context, name string, m v1.ScheduleModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("schedules", name), m, opts)
 }
 
@@ -37,6 +39,8 @@ func (s *ScheduleService) ByResource(ctx context.Context, opts ...Option) (v1.Sc
 }
 
 // ByResourceDetails returns the levels at which a resource's schedules are set.
-func (s *ScheduleService) ByResourceDetails(ctx context.Context, resource string, opts ...Option) (v1.ScheduleDetailsList, error) {
+func (s *ScheduleService) ByResourceDetails(
+	ctx context.Context, resource string, opts ...Option,
+) (v1.ScheduleDetailsList, error) {
 	return get[v1.ScheduleDetailsList](ctx, s.c, path("view", "schedules-by-resource", resource), opts)
 }

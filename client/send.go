@@ -25,13 +25,16 @@ var ErrInsecureAuth = errors.New("password authentication requires TLS")
 type insecureAuthError struct{ controller string }
 
 func (e *insecureAuthError) Error() string {
-	return "refused to send a password to " + e.controller + " without TLS; use linstor+ssl:// or allow insecure authentication"
+	return "refused to send a password to " + e.controller +
+		" without TLS; use linstor+ssl:// or allow insecure authentication"
 }
 
 func (e *insecureAuthError) Unwrap() error { return ErrInsecureAuth }
 
 // send performs one HTTP exchange. The caller must close the response body.
-func (c *Client) send(ctx context.Context, e Endpoint, method, path string, payload []byte, o *call) (*http.Response, error) {
+func (c *Client) send(
+	ctx context.Context, e Endpoint, method, path string, payload []byte, o *call,
+) (*http.Response, error) {
 	target := e.BaseURL() + path
 	if q := o.query.Encode(); q != "" {
 		target += "?" + q

@@ -27,8 +27,11 @@ func (s *SnapshotService) Get(ctx context.Context, resource, name string, opts .
 
 // Extents returns the ranges in which a snapshot volume contains data or, with Query("base", SNAPSHOT),
 // differs from an earlier snapshot.
-func (s *SnapshotService) Extents(ctx context.Context, resource, name string, volume int32, opts ...Option) (v1.SnapshotExtents, error) {
-	return get[v1.SnapshotExtents](ctx, s.c, path("resource-definitions", resource, "snapshots", name, "extents", num(volume)), opts)
+func (s *SnapshotService) Extents(
+	ctx context.Context, resource, name string, volume int32, opts ...Option,
+) (v1.SnapshotExtents, error) {
+	return get[v1.SnapshotExtents](ctx, s.c,
+		path("resource-definitions", resource, "snapshots", name, "extents", num(volume)), opts)
 }
 
 // Create takes a snapshot.
@@ -37,12 +40,16 @@ func (s *SnapshotService) Create(ctx context.Context, resource string, n v1.Snap
 }
 
 // CreateMulti takes snapshots of several resources at the same point in time.
-func (s *SnapshotService) CreateMulti(ctx context.Context, r v1.CreateMultiSnapshotRequest, opts ...Option) (*Reply, error) {
+func (s *SnapshotService) CreateMulti(
+	ctx context.Context, r v1.CreateMultiSnapshotRequest, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("actions", "snapshot", "multi"), r, opts)
 }
 
 // Modify changes the properties of a snapshot.
-func (s *SnapshotService) Modify(ctx context.Context, resource, name string, m v1.SnapshotModify, opts ...Option) (*Reply, error) {
+func (s *SnapshotService) Modify(
+	ctx context.Context, resource, name string, m v1.SnapshotModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "snapshots", name), m, opts)
 }
 
@@ -52,16 +59,24 @@ func (s *SnapshotService) Delete(ctx context.Context, resource, name string, opt
 }
 
 // RestoreResource creates a resource from a snapshot.
-func (s *SnapshotService) RestoreResource(ctx context.Context, resource, name string, r v1.SnapshotRestore, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "snapshot-restore-resource", name), r, opts)
+func (s *SnapshotService) RestoreResource(
+	ctx context.Context, resource, name string, r v1.SnapshotRestore, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "snapshot-restore-resource", name),
+		r, opts)
 }
 
 // RestoreVolumeDefinition recreates the volume definitions that a snapshot recorded.
-func (s *SnapshotService) RestoreVolumeDefinition(ctx context.Context, resource, name string, r v1.SnapshotRestore, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "snapshot-restore-volume-definition", name), r, opts)
+func (s *SnapshotService) RestoreVolumeDefinition(
+	ctx context.Context, resource, name string, r v1.SnapshotRestore, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "snapshot-restore-volume-definition",
+		name), r, opts)
 }
 
 // Rollback rolls a resource back to a snapshot.
-func (s *SnapshotService) Rollback(ctx context.Context, resource, name string, r v1.SnapshotRollback, opts ...Option) (*Reply, error) {
+func (s *SnapshotService) Rollback(
+	ctx context.Context, resource, name string, r v1.SnapshotRollback, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "snapshot-rollback", name), r, opts)
 }

@@ -27,12 +27,17 @@ func (s *StoragePoolService) Get(ctx context.Context, node, name string, opts ..
 
 // Create adds a pool. Only the name, provider, properties, free space manager and external locking flag are
 // sent.
-func (s *StoragePoolService) Create(ctx context.Context, node string, p v1.StoragePool, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPost, path("nodes", node, "storage-pools"), storagePoolCreate{p.StoragePoolName, p.ProviderKind, p.Props, p.FreeSpaceMgrName, p.ExternalLocking}, opts)
+func (s *StoragePoolService) Create(
+	ctx context.Context, node string, p v1.StoragePool, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPost, path("nodes", node, "storage-pools"),
+		storagePoolCreate{p.StoragePoolName, p.ProviderKind, p.Props, p.FreeSpaceMgrName, p.ExternalLocking}, opts)
 }
 
 // Modify changes the properties of a pool.
-func (s *StoragePoolService) Modify(ctx context.Context, node, name string, m v1.StoragePoolDefinitionModify, opts ...Option) (*Reply, error) {
+func (s *StoragePoolService) Modify(
+	ctx context.Context, node, name string, m v1.StoragePoolDefinitionModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("nodes", node, "storage-pools", name), m, opts)
 }
 
@@ -56,17 +61,23 @@ func (s *StoragePoolService) Definitions(ctx context.Context, opts ...Option) ([
 }
 
 // Definition returns one storage pool definition.
-func (s *StoragePoolService) Definition(ctx context.Context, name string, opts ...Option) (v1.StoragePoolDefinition, error) {
+func (s *StoragePoolService) Definition(
+	ctx context.Context, name string, opts ...Option,
+) (v1.StoragePoolDefinition, error) {
 	return get[v1.StoragePoolDefinition](ctx, s.c, path("storage-pool-definitions", name), opts)
 }
 
 // CreateDefinition adds a storage pool definition.
-func (s *StoragePoolService) CreateDefinition(ctx context.Context, d v1.StoragePoolDefinition, opts ...Option) (*Reply, error) {
+func (s *StoragePoolService) CreateDefinition(
+	ctx context.Context, d v1.StoragePoolDefinition, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("storage-pool-definitions"), d, opts)
 }
 
 // ModifyDefinition changes properties of a definition.
-func (s *StoragePoolService) ModifyDefinition(ctx context.Context, name string, m v1.StoragePoolDefinitionModify, opts ...Option) (*Reply, error) {
+func (s *StoragePoolService) ModifyDefinition(
+	ctx context.Context, name string, m v1.StoragePoolDefinitionModify, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPut, path("storage-pool-definitions", name), m, opts)
 }
 
@@ -76,6 +87,8 @@ func (s *StoragePoolService) DeleteDefinition(ctx context.Context, name string, 
 }
 
 // PropertiesInfo returns the properties that can be set on a pool.
-func (s *StoragePoolService) PropertiesInfo(ctx context.Context, node string, opts ...Option) (map[string]v1.PropsInfo, error) {
+func (s *StoragePoolService) PropertiesInfo(
+	ctx context.Context, node string, opts ...Option,
+) (map[string]v1.PropsInfo, error) {
 	return get[map[string]v1.PropsInfo](ctx, s.c, path("nodes", node, "storage-pools", "properties", "info"), opts)
 }

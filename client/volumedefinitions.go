@@ -11,36 +11,55 @@ import (
 type VolumeDefinitionService struct{ c *Client }
 
 // List returns the volume definitions of a resource.
-func (s *VolumeDefinitionService) List(ctx context.Context, resource string, opts ...Option) ([]v1.VolumeDefinition, error) {
+func (s *VolumeDefinitionService) List(
+	ctx context.Context, resource string, opts ...Option,
+) ([]v1.VolumeDefinition, error) {
 	return get[[]v1.VolumeDefinition](ctx, s.c, path("resource-definitions", resource, "volume-definitions"), opts)
 }
 
 // Get returns one volume definition.
-func (s *VolumeDefinitionService) Get(ctx context.Context, resource string, nr int32, opts ...Option) (v1.VolumeDefinition, error) {
-	return get[v1.VolumeDefinition](ctx, s.c, path("resource-definitions", resource, "volume-definitions", num(nr)), opts)
+func (s *VolumeDefinitionService) Get(
+	ctx context.Context, resource string, nr int32, opts ...Option,
+) (v1.VolumeDefinition, error) {
+	return get[v1.VolumeDefinition](ctx, s.c, path("resource-definitions", resource, "volume-definitions", num(nr)),
+		opts)
 }
 
 // Create adds a volume.
-func (s *VolumeDefinitionService) Create(ctx context.Context, resource string, d v1.VolumeDefinitionCreate, opts ...Option) (*Reply, error) {
+func (s *VolumeDefinitionService) Create(
+	ctx context.Context, resource string, d v1.VolumeDefinitionCreate, opts ...Option,
+) (*Reply, error) {
 	return s.c.change(ctx, http.MethodPost, path("resource-definitions", resource, "volume-definitions"), d, opts)
 }
 
 // Modify changes a volume's size, flags or properties.
-func (s *VolumeDefinitionService) Modify(ctx context.Context, resource string, nr int32, m v1.VolumeDefinitionModify, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "volume-definitions", num(nr)), m, opts)
+func (s *VolumeDefinitionService) Modify(
+	ctx context.Context, resource string, nr int32, m v1.VolumeDefinitionModify, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "volume-definitions", num(nr)), m,
+		opts)
 }
 
 // Delete removes a volume with its data.
-func (s *VolumeDefinitionService) Delete(ctx context.Context, resource string, nr int32, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", resource, "volume-definitions", num(nr)), nil, opts)
+func (s *VolumeDefinitionService) Delete(
+	ctx context.Context, resource string, nr int32, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodDelete, path("resource-definitions", resource, "volume-definitions", num(nr)),
+		nil, opts)
 }
 
 // SetPassphrase changes the passphrase of an encrypted volume.
-func (s *VolumeDefinitionService) SetPassphrase(ctx context.Context, resource string, nr int32, p v1.VolumeDefinitionModifyPassphrase, opts ...Option) (*Reply, error) {
-	return s.c.change(ctx, http.MethodPut, path("resource-definitions", resource, "volume-definitions", num(nr), "encryption-passphrase"), p, opts)
+func (s *VolumeDefinitionService) SetPassphrase(
+	ctx context.Context, resource string, nr int32, p v1.VolumeDefinitionModifyPassphrase, opts ...Option,
+) (*Reply, error) {
+	return s.c.change(ctx, http.MethodPut,
+		path("resource-definitions", resource, "volume-definitions", num(nr), "encryption-passphrase"), p, opts)
 }
 
 // PropertiesInfo returns the properties that can be set on a volume definition.
-func (s *VolumeDefinitionService) PropertiesInfo(ctx context.Context, resource string, opts ...Option) (map[string]v1.PropsInfo, error) {
-	return get[map[string]v1.PropsInfo](ctx, s.c, path("resource-definitions", resource, "volume-definitions", "properties", "info"), opts)
+func (s *VolumeDefinitionService) PropertiesInfo(
+	ctx context.Context, resource string, opts ...Option,
+) (map[string]v1.PropsInfo, error) {
+	return get[map[string]v1.PropsInfo](ctx, s.c,
+		path("resource-definitions", resource, "volume-definitions", "properties", "info"), opts)
 }

@@ -117,7 +117,8 @@ func TestEnabledByEitherName(t *testing.T) {
 			t.Errorf("enable %s: %v\n%s", name, err, out)
 		}
 		holdfastName := strings.Replace(name, "linstor-", "holdfast-", 1)
-		if _, err := os.Lstat(filepath.Join(root, "etc/systemd/system/multi-user.target.wants", holdfastName)); err != nil {
+		if _, err := os.Lstat(filepath.Join(root, "etc/systemd/system/multi-user.target.wants",
+			holdfastName)); err != nil {
 			t.Errorf("after enabling %s, %s does not start at boot: %v", name, holdfastName, err)
 		}
 	}

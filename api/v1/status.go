@@ -111,7 +111,8 @@ type Alert struct {
 
 // AlertKinds returns all alert kinds, most severe first.
 func AlertKinds() []string {
-	return []string{AlertSplit, AlertUnreachable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService, AlertUnknown,
+	return []string{AlertSplit, AlertUnreachable, AlertSuspended, AlertSafeMode, AlertLocked, AlertService,
+		AlertUnknown,
 		AlertNode, AlertController, AlertFailed, AlertPool, AlertSpace, AlertBackup, AlertRedundancy, AlertUnreplicated,
 		AlertConfig, AlertUnauthenticated}
 }

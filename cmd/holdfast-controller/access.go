@@ -11,8 +11,12 @@ import (
 
 // authConfig builds the API's authentication and authorization settings.
 func authConfig(c *config.Controller) (authn.Config, error) {
-	out := authn.Config{Mode: authz.Mode(c.AccessMode()), Public: c.Access.PublicRead || c.LDAP.Enabled && c.LDAP.PublicAccess,
-		Origins: c.Access.Origins, Hosts: c.Access.Hosts}
+	out := authn.Config{
+		Mode:    authz.Mode(c.AccessMode()),
+		Public:  c.Access.PublicRead || (c.LDAP.Enabled && c.LDAP.PublicAccess),
+		Origins: c.Access.Origins,
+		Hosts:   c.Access.Hosts,
+	}
 	if host, err := os.Hostname(); err == nil {
 		out.Hosts = append(out.Hosts, host)
 	}
@@ -24,7 +28,12 @@ func authConfig(c *config.Controller) (authn.Config, error) {
 		out.Grants = append(out.Grants, g)
 	}
 	if c.LDAP.Enabled {
-		out.Directory = ldap.New(ldap.Config{URI: c.LDAP.URI, DN: c.LDAP.DN, SearchBase: c.LDAP.SearchBase, SearchFilter: c.LDAP.SearchFilter})
+		out.Directory = ldap.New(ldap.Config{
+			URI:          c.LDAP.URI,
+			DN:           c.LDAP.DN,
+			SearchBase:   c.LDAP.SearchBase,
+			SearchFilter: c.LDAP.SearchFilter,
+		})
 	}
 	return out, nil
 }

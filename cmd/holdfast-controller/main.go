@@ -49,7 +49,8 @@ func run(st daemon.Streams, args []string) int {
 	if len(args) > 0 {
 		switch args[0] {
 		case "config":
-			return daemon.ShowConfig(st, binaryName, version.Get().String(), args[1:], func(a []string) (daemon.Settings, error) { return admin.Load(a) })
+			return daemon.ShowConfig(st, binaryName, version.Get().String(), args[1:],
+				func(a []string) (daemon.Settings, error) { return admin.Load(a) })
 		case "db":
 			return admin.DB(st, args[1:])
 		case "adopt":
@@ -66,7 +67,8 @@ func run(st daemon.Streams, args []string) int {
 	}
 	level := new(slog.LevelVar)
 	level.Set(c.Logging.SlogLevel())
-	log := logging.New(os.Stderr, logging.Resolve(logging.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
+	log := logging.New(os.Stderr, logging.Resolve(logging.Format(c.Logging.Format), os.Getenv("JOURNAL_STREAM"),
+		os.Stderr), level)
 	log, recent := logging.WithRecent(log, recentLogBytes)
 	for _, w := range c.Warnings() {
 		log.Warn("configuration warning", "key", w.Key, "source", w.Source, "reason", w.Reason)
@@ -93,9 +95,19 @@ func run(st daemon.Streams, args []string) int {
 
 func configure(c *config.Controller, log *slog.Logger, level *slog.LevelVar) (server.Config, error) {
 	cfg := server.Config{
-		HTTP: daemon.Wildcard(c.HTTP.Addr()), HTTPS: daemon.Wildcard(c.HTTPS.Addr()), Gateway: daemon.Wildcard(c.Gateway.Addr()),
-		LogDir: c.Logging.Directory, Wait: c.Wait, Log: log, Level: level, Special: special.Start,
-		GUI: c.GUI, MasterPassphrase: c.MasterPassphrase, JoinToken: c.JoinToken, Settings: c.Settings(), Version: version.Get().API(),
+		HTTP:             daemon.Wildcard(c.HTTP.Addr()),
+		HTTPS:            daemon.Wildcard(c.HTTPS.Addr()),
+		Gateway:          daemon.Wildcard(c.Gateway.Addr()),
+		LogDir:           c.Logging.Directory,
+		Wait:             c.Wait,
+		Log:              log,
+		Level:            level,
+		Special:          special.Start,
+		GUI:              c.GUI,
+		MasterPassphrase: c.MasterPassphrase,
+		JoinToken:        c.JoinToken,
+		Settings:         c.Settings(),
+		Version:          version.Get().API(),
 	}
 	var err error
 	if cfg.Access, err = authConfig(c); err != nil {

@@ -42,10 +42,15 @@ func TestExitCodes(t *testing.T) {
 		"help":            {[]string{"--help"}, daemon.ExitOK, "usage: holdfast-controller"},
 		"unknown option":  {[]string{"--prt=1"}, daemon.ExitUsage, "unknown option -prt"},
 		"unknown command": {[]string{"-c", t.TempDir(), "start"}, daemon.ExitUsage, `unknown command "start"`},
-		"configuration":   {[]string{"-c", dir}, daemon.ExitConfig, "linstor.toml:2: http.prt: is not a known setting; did you mean http.port?"},
-		"certificate": {[]string{"-c", t.TempDir(), "--set", "https.enabled=true", "--set", "https.certificate=" + dir + "/x", "--set", "https.key=" + dir + "/x"},
+		"configuration": {[]string{"-c", dir}, daemon.ExitConfig,
+			"linstor.toml:2: http.prt: is not a known setting; did you mean http.port?"},
+		"certificate": {[]string{"-c", t.TempDir(), "--set", "https.enabled=true", "--set",
+			"https.certificate=" + dir + "/x", "--set", "https.key=" + dir + "/x"},
 			daemon.ExitConfig, dir + "/x"},
-		"port in use": {[]string{"-c", t.TempDir(), "--memory-database", "-l", filepath.Join(dir, "log"), "--rest-bind", busy.Addr().String()}, daemon.ExitNetwork, ""},
+		"port in use": {
+			[]string{"-c", t.TempDir(), "--memory-database", "-l", filepath.Join(dir, "log"), "--rest-bind",
+				busy.Addr().String()}, daemon.ExitNetwork, "",
+		},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -60,20 +65,23 @@ func TestExitCodes(t *testing.T) {
 func TestConfigShow(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "linstor.toml")
-	if err := os.WriteFile(file, []byte("[http]\nport = 3380\n[https]\nkeystore_password = \"hush\"\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("[http]\nport = 3380\n[https]\nkeystore_password = \"hush\"\n"),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	code, out, errOut := runCommand(t, "config", "show", "-c", dir)
 	if _, other, _ := runCommand(t, "-c", dir, "config", "show"); other != out {
 		t.Errorf("with the options first: %s", other)
 	}
-	if code != daemon.ExitOK || !strings.Contains(out, file+":2") || !strings.Contains(errOut, "https.keystore_password: has no effect") {
+	if code != daemon.ExitOK || !strings.Contains(out, file+":2") ||
+		!strings.Contains(errOut, "https.keystore_password: has no effect") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
 	}
 	if strings.Contains(out+errOut, "hush") {
 		t.Error("the password is shown")
 	}
-	if code, out, _ = runCommand(t, "config", "show", "--json", "-c", dir); code != daemon.ExitOK || !strings.Contains(out, `"value": 3380`) {
+	if code, out, _ = runCommand(t, "config", "show", "--json", "-c", dir); code != daemon.ExitOK ||
+		!strings.Contains(out, `"value": 3380`) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if code, _, _ = runCommand(t, "config"); code != daemon.ExitUsage {
@@ -83,7 +91,8 @@ func TestConfigShow(t *testing.T) {
 	if err := os.WriteFile(file, []byte("[http]\nport = 99999\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errOut = runCommand(t, "config", "show", "-c", dir); code != daemon.ExitConfig || !strings.Contains(out, "99999") || !strings.Contains(errOut, "out of range") {
+	if code, out, errOut = runCommand(t, "config", "show", "-c", dir); code != daemon.ExitConfig ||
+		!strings.Contains(out, "99999") || !strings.Contains(errOut, "out of range") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
 	}
 }
@@ -105,7 +114,10 @@ func TestDatabaseCommands(t *testing.T) {
 		{"no subcommand", nil, daemon.ExitUsage},
 		{"unknown subcommand", []string{"drop"}, daemon.ExitUsage},
 		{"check of a missing database", append([]string{"check"}, dbOptions(db)...), daemon.ExitCritical},
-		{"import of an unknown format", append(append([]string{"import"}, dbOptions(db)...), filepath.Join(dir, "wrong.json")), daemon.ExitCritical},
+		{
+			"import of an unknown format", append(append([]string{"import"}, dbOptions(db)...),
+				filepath.Join(dir, "wrong.json")), daemon.ExitCritical,
+		},
 		{"import without a file", append([]string{"import"}, dbOptions(db)...), daemon.ExitUsage},
 	}
 	for _, s := range steps {
@@ -156,7 +168,11 @@ func writeJournalEntry(t *testing.T, path string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Apply(t.Context(), lease, snap.Rev, []store.Change{{Kind: "journal", Key: "0001", Data: []byte(`{}`)}}); err != nil {
+	if _, err := d.Apply(t.Context(), lease, snap.Rev, []store.Change{{
+		Kind: "journal",
+		Key:  "0001",
+		Data: []byte(`{}`),
+	}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -173,18 +189,22 @@ func TestAdoptLinstorExport(t *testing.T) {
 		return []string{"db", verb, "-c", dir, "--set", "db.path=" + filepath.Join(dir, "a.db"), linstor}
 	}
 	const found = "7 nodes, 17 storage pools, 7 resource groups, 19 resource definitions, 38 resources"
-	if code, out, errOut := runCommand(t, "adopt", "inspect", linstor); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
+	if code, out, errOut := runCommand(t, "adopt", "inspect", linstor); code != daemon.ExitOK ||
+		!strings.Contains(out, found) || !strings.Contains(out, "note: resource 'doomed' on node 'Delta'") {
 		t.Errorf("inspect: exit code %d\n%s%s", code, out, errOut)
 	}
-	if code, out, errOut := runCommand(t, dbArgs("import")...); code != daemon.ExitOK || !strings.Contains(out, found) || !strings.Contains(out, "will start in safe mode") {
+	if code, out, errOut := runCommand(t, dbArgs("import")...); code != daemon.ExitOK ||
+		!strings.Contains(out, found) || !strings.Contains(out, "will start in safe mode") {
 		t.Errorf("import: exit code %d\n%s%s", code, out, errOut)
 	}
 	writeJournalEntry(t, filepath.Join(dir, "a.db"))
 	exported := filepath.Join(dir, "back.json")
-	if code, out, errOut := runCommand(t, append(dbArgs("export-linstor"), exported)...); code != daemon.ExitOK || !strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
+	if code, out, errOut := runCommand(t, append(dbArgs("export-linstor"), exported)...); code != daemon.ExitOK ||
+		!strings.Contains(out, "7 nodes, 17 storage pools, 19 resource definitions, 38 resources") {
 		t.Errorf("export-linstor: exit code %d\n%s%s", code, out, errOut)
 	}
-	if code, out, errOut := runCommand(t, "adopt", "inspect", exported); code != daemon.ExitOK || !strings.Contains(out, found) {
+	if code, out, errOut := runCommand(t, "adopt", "inspect", exported); code != daemon.ExitOK ||
+		!strings.Contains(out, found) {
 		t.Errorf("inspect of the LINSTOR export: exit code %d\n%s%s", code, out, errOut)
 	}
 }

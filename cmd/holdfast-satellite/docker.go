@@ -31,8 +31,10 @@ const (
 func runDockerDriver(st daemon.Streams, args []string) int {
 	flags := flag.NewFlagSet(binaryName+" "+dockerCommand, flag.ContinueOnError)
 	flags.SetOutput(st.Err)
-	name := flags.String("name", "linstor", "name of the volume driver; use linbit/linstor-docker-volume to take over the volumes of LINSTOR's plugin")
-	file := flags.String("config", "/etc/linstor/docker-volume.conf", "configuration file with the controller addresses and volume defaults")
+	name := flags.String("name", "linstor",
+		"name of the volume driver; use linbit/linstor-docker-volume to take over the volumes of LINSTOR's plugin")
+	file := flags.String("config", "/etc/linstor/docker-volume.conf",
+		"configuration file with the controller addresses and volume defaults")
 	if err := flags.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return daemon.ExitOK
@@ -40,7 +42,8 @@ func runDockerDriver(st daemon.Streams, args []string) int {
 		return daemon.ExitUsage
 	}
 	if flags.NArg() > 0 || !filepath.IsLocal(*name) {
-		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, fmt.Errorf("%s accepts only the options --name (a name, not a path) and --config", dockerCommand))
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName,
+			fmt.Errorf("%s accepts only the options --name (a name, not a path) and --config", dockerCommand))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -56,7 +59,8 @@ func runDockerDriver(st daemon.Streams, args []string) int {
 		return daemon.Fail(st.Err, daemon.ExitConfig, binaryName, err)
 	}
 	cfg.Host, cfg.Root = oshost.New(), dockerRoot
-	cfg.Log = logging.New(st.Err, logging.Resolve(logging.Format("auto"), os.Getenv("JOURNAL_STREAM"), os.Stderr), slog.LevelInfo)
+	cfg.Log = logging.New(st.Err, logging.Resolve(logging.Format("auto"), os.Getenv("JOURNAL_STREAM"), os.Stderr),
+		slog.LevelInfo)
 	if err := docker.Serve(ctx, cfg, filepath.Join(dockerPlugins, *name+".sock")); err != nil {
 		return daemon.Fail(st.Err, daemon.ExitCritical, binaryName, err)
 	}

@@ -73,7 +73,9 @@ func run(st daemon.Streams, args []string) int {
 		args = daemon.MoveCommandFirst(args, s.Args, "config")
 	}
 	if len(args) > 0 && args[0] == "config" {
-		return daemon.ShowConfig(st, binaryName, build, args[1:], func(a []string) (daemon.Settings, error) { return load(a) })
+		return daemon.ShowConfig(st, binaryName, build, args[1:], func(a []string) (daemon.Settings, error) {
+			return load(a)
+		})
 	}
 	if verb, verbArgs, ok := findMembershipCommand(args, s.Args); ok {
 		return runMembership(st, build, verb, verbArgs)
@@ -86,7 +88,8 @@ func run(st daemon.Streams, args []string) int {
 	}
 	level := new(slog.LevelVar)
 	level.Set(s.Logging.SlogLevel())
-	log := logging.New(os.Stderr, logging.Resolve(logging.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"), os.Stderr), level)
+	log := logging.New(os.Stderr, logging.Resolve(logging.Format(s.Logging.Format), os.Getenv("JOURNAL_STREAM"),
+		os.Stderr), level)
 	for _, w := range s.Warnings() {
 		log.Warn("configuration warning", "key", w.Key, "source", w.Source, "reason", w.Reason)
 	}
@@ -112,10 +115,23 @@ func load(args []string) (*config.Satellite, error) {
 }
 
 func configure(s *config.Satellite, log *slog.Logger) (server.Config, error) {
-	cfg := server.Config{Listen: daemon.Wildcard(s.Addr()), Node: s.Node, StateDir: s.StateDir, Workers: s.Workers, Plain: s.Plain, ClaimTime: s.ClaimTime, Cluster: s.Cluster,
-		Handlers: s.Handlers, ExtFileDirs: s.ExtFileDirs,
-		Log: log, Version: version.Get().Number, Host: logged.Host(oshost.New(), log), Disks: oshost.New(), Guard: oshost.Guard,
-		Freezer: oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")}}
+	cfg := server.Config{
+		Listen:      daemon.Wildcard(s.Addr()),
+		Node:        s.Node,
+		StateDir:    s.StateDir,
+		Workers:     s.Workers,
+		Plain:       s.Plain,
+		ClaimTime:   s.ClaimTime,
+		Cluster:     s.Cluster,
+		Handlers:    s.Handlers,
+		ExtFileDirs: s.ExtFileDirs,
+		Log:         log,
+		Version:     version.Get().Number,
+		Host:        logged.Host(oshost.New(), log),
+		Disks:       oshost.New(),
+		Guard:       oshost.Guard,
+		Freezer:     oshost.Freezer{Dir: filepath.Join(s.StateDir, "frozen")},
+	}
 	if !s.SSL() {
 		return cfg, nil
 	}

@@ -13,7 +13,8 @@ import (
 
 func TestExitCodes(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "linstor_satellite.toml"), []byte("[netcom]\ntype = \"ssl\"\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "linstor_satellite.toml"), []byte("[netcom]\ntype = \"ssl\"\n"),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
@@ -32,13 +33,19 @@ func TestExitCodes(t *testing.T) {
 		"unknown command": {[]string{"-c", t.TempDir(), "start"}, daemon.ExitUsage, `unknown command "start"`},
 		"configuration":   {[]string{"-c", dir}, daemon.ExitConfig, "type ssl requires netcom.certificate"},
 		"show":            {[]string{"config", "show", "-c", t.TempDir()}, daemon.ExitOK, "netcom.port"},
-		"status":          {[]string{"status", "--set", "satellite.state_directory=" + dir}, daemon.ExitOK, "Cluster:   none yet"},
-		"options first":   {[]string{"--set", "satellite.state_directory=" + dir, "status"}, daemon.ExitOK, "Cluster:   none yet"},
+		"status": {[]string{"status", "--set", "satellite.state_directory=" + dir}, daemon.ExitOK,
+			"Cluster:   none yet"},
+		"options first": {[]string{"--set", "satellite.state_directory=" + dir, "status"}, daemon.ExitOK,
+			"Cluster:   none yet"},
 		"truncated token": {[]string{"join", "hfjoin1-abc"}, daemon.ExitCritical, "copy all of it"},
 		"services":        {[]string{"reactor", "stats"}, daemon.ExitUsage, "unknown command"},
-		"leave":           {[]string{"leave", "-c", t.TempDir(), "--set", "satellite.state_directory=" + dir}, daemon.ExitOK, "has left its cluster"},
-		"extra argument":  {[]string{"leave", "now"}, daemon.ExitUsage, "join [TOKEN]"},
-		"port in use":     {[]string{"-c", t.TempDir(), "--set", "satellite.state_directory=" + dir, "--bind-address", busy.Addr().String()}, daemon.ExitNetwork, ""},
+		"leave": {[]string{"leave", "-c", t.TempDir(), "--set", "satellite.state_directory=" + dir},
+			daemon.ExitOK, "has left its cluster"},
+		"extra argument": {[]string{"leave", "now"}, daemon.ExitUsage, "join [TOKEN]"},
+		"port in use": {
+			[]string{"-c", t.TempDir(), "--set", "satellite.state_directory=" + dir, "--bind-address",
+				busy.Addr().String()}, daemon.ExitNetwork, "",
+		},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -114,6 +114,7 @@ func leave(out io.Writer, s *config.Satellite, force bool) error {
 	if err := identity.Leave(s.StateDir, force); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "This satellite has left its cluster. Delete the node from that cluster, or its controller will claim it again.")
+	fmt.Fprintln(out, "This satellite has left its cluster. Delete the node from that cluster, "+
+		"or its controller will claim it again.")
 	return nil
 }

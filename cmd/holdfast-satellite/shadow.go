@@ -23,7 +23,8 @@ func runShadow(st daemon.Streams, args []string) int {
 	}
 	var request wire.PlanRequest
 	if err := json.NewDecoder(st.In).Decode(&request); err != nil {
-		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName, fmt.Errorf("read the desired state sent by 'holdfast adopt shadow': %w", err))
+		return daemon.Fail(st.Err, daemon.ExitUsage, binaryName,
+			fmt.Errorf("read the desired state sent by 'holdfast adopt shadow': %w", err))
 	}
 	steps := server.Differences(context.Background(), oshost.New(), s.Handlers, request.Set)
 	if err := json.NewEncoder(st.Out).Encode(wire.PlanResponse{Steps: steps}); err != nil {

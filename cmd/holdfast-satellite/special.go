@@ -27,7 +27,8 @@ func runSpecial(st daemon.Streams, node string) int {
 	}()
 	l, err := net.FileListener(os.NewFile(3, "link"))
 	if err == nil {
-		log := logging.New(os.Stderr, logging.Resolve("auto", os.Getenv("JOURNAL_STREAM"), os.Stderr), new(slog.LevelVar))
+		log := logging.New(os.Stderr, logging.Resolve("auto", os.Getenv("JOURNAL_STREAM"), os.Stderr),
+			new(slog.LevelVar))
 		err = server.RunSpecial(ctx, l, node, version.Get().Number, log.With("node", node))
 	}
 	if err != nil {

@@ -103,9 +103,18 @@ func (a *App) execute(ctx context.Context, words []string, globals *args.Values,
 	if err := applyDefaults(conf, path, spec, values); err != nil {
 		return a.fail(nil, err)
 	}
-	call := &Call{App: a, Env: &a.Env, Globals: a.globals(globals), Args: values, Path: path, globalValues: globals, conf: conf}
+	call := &Call{
+		App:          a,
+		Env:          &a.Env,
+		Globals:      a.globals(globals),
+		Args:         values,
+		Path:         path,
+		globalValues: globals,
+		conf:         conf,
+	}
 	if a.session.inTransaction && !cmd.Transaction {
-		return a.fail(call, Exitf(ExitIllegalState, "Error: The command '%s' is not allowed in the current state", strings.Join(path, " ")))
+		return a.fail(call, Exitf(ExitIllegalState, "Error: The command '%s' is not allowed in the current state",
+			strings.Join(path, " ")))
 	}
 	defer call.close()
 	return a.fail(call, cmd.Run(ctx, call))

@@ -96,8 +96,13 @@ func (c *Call) connect() (*client.Client, error) {
 		return nil, Exitf(ExitArgs, "Error: --controllers is empty; specify a controller or omit the option")
 	}
 	cfg := client.Config{
-		Controllers: c.Globals.Controllers, Timeout: c.Globals.Timeout, UserAgent: "holdfast/" + shortVersion(c.App.Version),
-		User: c.Globals.User, Password: c.Globals.Password, AllowInsecureAuth: c.Globals.AllowInsecureAuth, Transport: c.Env.Transport,
+		Controllers:       c.Globals.Controllers,
+		Timeout:           c.Globals.Timeout,
+		UserAgent:         "holdfast/" + shortVersion(c.App.Version),
+		User:              c.Globals.User,
+		Password:          c.Globals.Password,
+		AllowInsecureAuth: c.Globals.AllowInsecureAuth,
+		Transport:         c.Env.Transport,
 	}
 	if c.Globals.Timeout == 0 {
 		cfg.Timeout = -1
@@ -224,7 +229,8 @@ func (c *Call) Layers(dest string) ([]v1.LayerType, error) {
 			continue
 		}
 		if _, known := capability.LayerOf(v1.LayerType(name)); !known {
-			return nil, Usagef("Error: Layer name '%s' not valid. Possible layers: %s", name, strings.ToLower(capability.LayerNames()))
+			return nil, Usagef("Error: Layer name '%s' not valid. Possible layers: %s",
+				name, strings.ToLower(capability.LayerNames()))
 		}
 		list = append(list, v1.LayerType(name))
 	}

@@ -72,7 +72,14 @@ func (a *App) candidates(ctx context.Context, before []string, partial string) [
 		return optionsOf(next.Options)
 	}
 	out := choicesOf(next.Args)
-	call := &Call{App: a, Env: &a.Env, Globals: a.globals(globals), Args: args.NewValues(), Path: path, globalValues: globals}
+	call := &Call{
+		App:          a,
+		Env:          &a.Env,
+		Globals:      a.globals(globals),
+		Args:         args.NewValues(),
+		Path:         path,
+		globalValues: globals,
+	}
 	defer call.close()
 	for _, kind := range kindsOf(path, next.Args) {
 		out = append(out, call.namesOf(ctx, kind, words)...)
@@ -123,8 +130,16 @@ store     instance
 
 // nameKinds maps the first word of a command to the kind of object that its "name" argument refers to.
 func nameKinds() map[string]string {
-	return map[string]string{"node": "node", "resource-definition": "resource", "volume-definition": "resource", "resource-group": "group",
-		"volume-group": "group", "storage-pool": "pool", "remote": "remote", "schedule": "schedule"}
+	return map[string]string{
+		"node":                "node",
+		"resource-definition": "resource",
+		"volume-definition":   "resource",
+		"resource-group":      "group",
+		"volume-group":        "group",
+		"storage-pool":        "pool",
+		"remote":              "remote",
+		"schedule":            "schedule",
+	}
 }
 
 // kindsOf returns the kinds of existing objects that the arguments can name. It omits the kind of object that
@@ -143,7 +158,7 @@ func kindsOf(path []string, list []*args.Arg) (out []string) {
 		case "key":
 			kind = "property of " + path[0]
 		}
-		isOwnKind := kind == nameKinds()[path[0]] || path[0] == "snapshot" && kind == "snapshot"
+		isOwnKind := kind == nameKinds()[path[0]] || (path[0] == "snapshot" && kind == "snapshot")
 		created := path[len(path)-1] == "create" && isOwnKind
 		if kind != "" && !created && !slices.Contains(out, kind) {
 			out = append(out, kind)
@@ -174,14 +189,18 @@ func (c *Call) namesOf(ctx context.Context, kind string, words []string) (out []
 	case "node":
 		collect(ctx, api.Nodes.List, func(n v1.Node) { add(n.Name, strings.ToLower(string(n.ConnectionStatus))) })
 	case "resource":
-		collect(ctx, api.ResourceDefinitions.List, func(d v1.ResourceDefinition) { add(d.Name, "resource of group "+d.ResourceGroupName) })
+		collect(ctx, api.ResourceDefinitions.List, func(d v1.ResourceDefinition) {
+			add(d.Name, "resource of group "+d.ResourceGroupName)
+		})
 	case "group":
 		collect(ctx, api.ResourceGroups.List, func(g v1.ResourceGroup) { add(g.Name, g.Description) })
 	case "pool":
 		collect(ctx, api.StoragePools.View, func(p v1.StoragePool) { add(p.StoragePoolName, string(p.ProviderKind)) })
 	case "snapshot":
 		collect(ctx, api.Snapshots.View, func(s v1.Snapshot) {
-			if len(words) == 0 || slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(w, s.ResourceName) }) {
+			if len(words) == 0 || slices.ContainsFunc(words, func(w string) bool {
+				return strings.EqualFold(w, s.ResourceName)
+			}) {
 				add(s.Name, "of resource "+s.ResourceName)
 			}
 		})

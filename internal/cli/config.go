@@ -29,7 +29,8 @@ func (a *App) readConfig() (config, error) {
 		return nil, fmt.Errorf("cannot list %s: %w", systemDropIns, err)
 	}
 	slices.Sort(names)
-	for _, single := range []string{path.Join(strings.TrimPrefix(a.Env.Getenv("HOME"), "/"), userConfig), systemConfig} {
+	for _, single := range []string{path.Join(strings.TrimPrefix(a.Env.Getenv("HOME"), "/"), userConfig),
+		systemConfig} {
 		if a.Env.Files.Exists(single) {
 			names = append(names, single)
 			break

@@ -33,7 +33,8 @@ func Since(text string, now time.Time) (int64, error) {
 	if err != nil {
 		return 0, Usagef("Error: '%s': too many hours", text)
 	}
-	return now.Add(-time.Duration(days)*24*time.Hour - time.Duration(hours)*time.Hour).Truncate(time.Second).UnixMilli(), nil
+	return now.Add(-time.Duration(days)*24*time.Hour - time.Duration(hours)*time.Hour).Truncate(time.Second).
+		UnixMilli(), nil
 }
 
 func atoi(s string) (int64, error) {

@@ -138,7 +138,8 @@ func (o DRBDOption) value(text string) (string, error) {
 		return "", err
 	}
 	if v < o.Min || v > o.Max {
-		return "", Usagef("Error: --%s: %s is not in the range [%d..%d]%s", o.Flag(), text, o.Min, o.Max, strings.TrimRight(" "+o.Unit, " "))
+		return "", Usagef("Error: --%s: %s is not in the range [%d..%d]%s",
+			o.Flag(), text, o.Min, o.Max, strings.TrimRight(" "+o.Unit, " "))
 	}
 	return strconv.FormatInt(v, 10), nil
 }
@@ -173,7 +174,8 @@ func (o DRBDOption) scaled(text string) (int64, error) {
 	}
 	v := n * per / o.perUnit()
 	if v == 0 && n > 0 {
-		return 0, Usagef("Error: --%s: %s is less than one unit of %s; a number without a unit is in bytes, so use a value such as %sK", o.Flag(), text, o.Unit, number)
+		return 0, Usagef("Error: --%s: %s is less than one unit of %s; a number without a unit is in bytes, "+
+			"so use a value such as %sK", o.Flag(), text, o.Unit, number)
 	}
 	return v, nil
 }

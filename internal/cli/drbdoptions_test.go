@@ -59,7 +59,8 @@ func TestDRBDOptionValue(t *testing.T) {
 			t.Errorf("%s %s: %q, %v, want %q", tt.name, tt.text, got, err, tt.want)
 		}
 	}
-	for _, bad := range [][2]string{{"max-buffers", "1"}, {"max-buffers", "x"}, {"c-min-rate", "250"}, {"ping-int", "1K"}, {"quorum", "99"}, {"sndbuf-size", "9999999999999T"}} {
+	for _, bad := range [][2]string{{"max-buffers", "1"}, {"max-buffers", "x"}, {"c-min-rate", "250"},
+		{"ping-int", "1K"}, {"quorum", "99"}, {"sndbuf-size", "9999999999999T"}} {
 		if got, err := find(bad[0]).value(bad[1]); err == nil {
 			t.Errorf("%s %s: got %q, want an error", bad[0], bad[1], got)
 		}

@@ -50,7 +50,8 @@ func globalSpec(prog string, stop bool) *args.Spec {
 	s.Opt("--keyfile", "key of the client certificate")
 	s.Opt("--cafile", "CA that must have signed the controller's certificate")
 	s.Flag("--allow-insecure-auth", "allow sending a password without TLS")
-	s.Flag("--dry-run", "show what a command would do, on which nodes and with which commands, without changing anything")
+	s.Flag("--dry-run",
+		"show what a command would do, on which nodes and with which commands, without changing anything")
 	return s
 }
 

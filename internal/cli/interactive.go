@@ -49,7 +49,8 @@ func (c *Call) Enqueue(list ...Queued) {
 func (c *Call) End() ([]Queued, error) {
 	s := &c.App.session
 	if !s.inTransaction {
-		return nil, Exitf(ExitIllegalState, "Error: There is no transaction; begin one with 'resource create-transactional begin' in interactive mode")
+		return nil, Exitf(ExitIllegalState,
+			"Error: There is no transaction; begin one with 'resource create-transactional begin' in interactive mode")
 	}
 	list := s.queue
 	s.queue, s.inTransaction = nil, false

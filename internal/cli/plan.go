@@ -142,7 +142,8 @@ func (c *Call) planPlacement(list []v1.PlacementDecision) error {
 		if v.Score != 0 {
 			score = fmt.Sprintf("%.2f", v.Score)
 		}
-		t.Row(table.Text(v.Node), table.Text(v.StoragePool), table.Colored(v.Decision, color), table.Text(score), table.Text(v.Reason))
+		t.Row(table.Text(v.Node), table.Text(v.StoragePool), table.Colored(v.Decision, color), table.Text(score),
+			table.Text(v.Reason))
 	}
 	return t.Render(c.Env.Out)
 }

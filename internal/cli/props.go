@@ -31,7 +31,9 @@ type PropsPatch struct {
 
 // SetProperty returns the set-property command of an object. The positional arguments identify the object,
 // and modify sends the change.
-func SetProperty(object []Positional, modify func(context.Context, *Call, *client.Client, PropsPatch) (*client.Reply, error)) *Command {
+func SetProperty(
+	object []Positional, modify func(context.Context, *Call, *client.Client, PropsPatch) (*client.Reply, error),
+) *Command {
 	return &Command{
 		Name: "set-property", Aliases: []string{"sp"},
 		Short: "Sets a property, or removes it if no value is given.",
@@ -61,7 +63,9 @@ func SetProperty(object []Positional, modify func(context.Context, *Call, *clien
 
 // ListProperties returns the list-properties command of an object. If fromFile is true, the command accepts
 // --from-file, and get must use Read.
-func ListProperties(object []Positional, fromFile bool, get func(context.Context, *Call) (map[string]string, error)) *Command {
+func ListProperties(
+	object []Positional, fromFile bool, get func(context.Context, *Call) (map[string]string, error),
+) *Command {
 	return &Command{
 		Name: "list-properties", Aliases: []string{"lp"},
 		Short: "Prints the properties that are set.",

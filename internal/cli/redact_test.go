@@ -8,8 +8,10 @@ import (
 func TestRedact(t *testing.T) {
 	tests := []struct{ path, body, want string }{
 		{"/v1/encryption/passphrase", `"hush"`, `"…"`},
-		{"/v1/encryption/passphrase", `{"new_passphrase":"hush","old_passphrase":"hush"}`, `{"new_passphrase":"…","old_passphrase":"…"}`},
-		{"/v1/resource-definitions/r/volume-definitions", `{"volume_definition":{"size_kib":1},"passphrase":"hush"}`, `{"passphrase":"…","volume_definition":{"size_kib":1}}`},
+		{"/v1/encryption/passphrase", `{"new_passphrase":"hush","old_passphrase":"hush"}`,
+			`{"new_passphrase":"…","old_passphrase":"…"}`},
+		{"/v1/resource-definitions/r/volume-definitions", `{"volume_definition":{"size_kib":1},"passphrase":"hush"}`,
+			`{"passphrase":"…","volume_definition":{"size_kib":1}}`},
 		{"/v1/resource-groups/g/spawn", `{"volume_passphrases":["hush"]}`, `{"volume_passphrases":"…"}`},
 		{"/v1/remotes/linstor", `{"remote_name":"far","token":"hush"}`, `{"remote_name":"far","token":"…"}`},
 		{"/api/v2/iscsi", `{"password":"hush","username":"u"}`, `{"password":"…","username":"u"}`},

@@ -43,7 +43,7 @@ func (c *Call) Each(names []string, change func(name string) (*client.Reply, err
 			raw = append(raw, rawList(r.Raw)...)
 		}
 	}
-	if c.Globals.Curl || c.Globals.DryRun && len(rcs) == 0 {
+	if c.Globals.Curl || (c.Globals.DryRun && len(rcs) == 0) {
 		return nil
 	}
 	return c.showReplies(rcs, raw)
@@ -78,7 +78,7 @@ func (c *Call) showReplies(rcs []v1.ApiCallRc, raw []json.RawMessage) error {
 	code := ExitOK
 	for _, rc := range rcs {
 		c.ShowReply(rc)
-		if rc.RetCode.IsError() || rc.RetCode.IsWarning() && c.Globals.WarnAsError {
+		if rc.RetCode.IsError() || (rc.RetCode.IsWarning() && c.Globals.WarnAsError) {
 			code = ExitAPI
 		}
 	}

@@ -25,11 +25,16 @@ func SelectOptions(s *args.Spec, count, layers, providers string) {
 	s.Opt("--storage-pool,-s", "storage pools to use; an empty list clears the setting").ZeroOrMore()
 	s.Opt("--diskless-storage-pool", "diskless storage pools to use; an empty list clears the setting").ZeroOrMore()
 	s.Opt("--do-not-place-with", "avoid nodes that have one of these resources").ZeroOrMore().Metavar("RESOURCE_NAME")
-	s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource whose name matches this regular expression").Optional().Metavar("RESOURCE_REGEX")
-	s.Opt("--replicas-on-same", "place on nodes with the same value of these Aux properties").ZeroOrMore().Metavar("AUX_PROPERTY")
-	s.Opt("--replicas-on-different", "place on nodes with different values of these Aux properties").ZeroOrMore().Metavar("AUX_PROPERTY")
-	s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").ZeroOrMore().Metavar("AUX_PROPERTY N")
-	s.Opt("--diskless-on-remaining", "create diskless replicas on all other nodes; false disables this").Optional().Choose("true", "false").IgnoreCase()
+	s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource whose name matches this regular expression").
+		Optional().Metavar("RESOURCE_REGEX")
+	s.Opt("--replicas-on-same", "place on nodes with the same value of these Aux properties").ZeroOrMore().
+		Metavar("AUX_PROPERTY")
+	s.Opt("--replicas-on-different", "place on nodes with different values of these Aux properties").ZeroOrMore().
+		Metavar("AUX_PROPERTY")
+	s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").
+		ZeroOrMore().Metavar("AUX_PROPERTY N")
+	s.Opt("--diskless-on-remaining", "create diskless replicas on all other nodes; false disables this").Optional().
+		Choose("true", "false").IgnoreCase()
 }
 
 // SelectFilter reads the options that SelectOptions declared. Absent options are omitted from the filter, so
@@ -147,7 +152,8 @@ func (c *Call) layersAndProviders(f *v1.AutoSelectFilter) error {
 			continue
 		}
 		if !HasFlag(providers(), name) {
-			return Usagef("Error: Storage provider '%s' not valid. Possible storage providers: %s", name, strings.Join(providers(), ","))
+			return Usagef("Error: Storage provider '%s' not valid. Possible storage providers: %s",
+				name, strings.Join(providers(), ","))
 		}
 		f.ProviderList = append(f.ProviderList, name)
 	}

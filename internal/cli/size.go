@@ -46,7 +46,8 @@ func ParseSize(text, unit string) (int64, error) {
 	}
 	per, ok := bytesPerUnit[strings.ToUpper(suffix)]
 	if !ok {
-		return 0, fmt.Errorf("'%s' is not a valid size: unknown unit '%s', use B, S, K, kB, KiB, M, MB, MiB, G, GB, GiB, T, TB, TiB, P, PB or PiB", text, suffix)
+		return 0, fmt.Errorf("'%s' is not a valid size: unknown unit '%s', use B, S, K, kB, KiB, M, MB, MiB, G, GB, "+
+			"GiB, T, TB, TiB, P, PB or PiB", text, suffix)
 	}
 	count, ok := new(big.Int).SetString(n, 10)
 	if !ok {

@@ -12,8 +12,10 @@ func TestParseSize(t *testing.T) {
 		text, unit string
 		want       int64
 	}{
-		{"1", "GiB", 1 << 20}, {"128", "KiB", 128}, {"10G", "GiB", 10 << 20}, {"10g", "GiB", 10 << 20}, {"1GB", "GiB", 976563},
-		{"1kB", "GiB", 1}, {"1B", "GiB", 1}, {"1S", "GiB", 1}, {"3s", "GiB", 2}, {"2048b", "GiB", 2}, {"5 TiB", "GiB", 5 << 30}, {"1P", "GiB", 1 << 40},
+		{"1", "GiB", 1 << 20}, {"128", "KiB", 128}, {"10G", "GiB", 10 << 20}, {"10g", "GiB", 10 << 20},
+		{"1GB", "GiB", 976563},
+		{"1kB", "GiB", 1}, {"1B", "GiB", 1}, {"1S", "GiB", 1}, {"3s", "GiB", 2}, {"2048b", "GiB", 2},
+		{"5 TiB", "GiB", 5 << 30}, {"1P", "GiB", 1 << 40},
 	}
 	for _, tt := range tests {
 		if got, err := cli.ParseSize(tt.text, tt.unit); err != nil || got != tt.want {
@@ -28,7 +30,8 @@ func TestParseSize(t *testing.T) {
 }
 
 func TestFormatSize(t *testing.T) {
-	for size, want := range map[int64]string{0: "0 KiB", 512: "512 KiB", 1024: "1 MiB", 1297: "1.27 MiB", 1536: "1.50 MiB",
+	for size, want := range map[int64]string{0: "0 KiB", 512: "512 KiB", 1024: "1 MiB", 1297: "1.27 MiB",
+		1536:    "1.50 MiB",
 		1048576: "1 GiB", 1048577: "1.00 GiB", 1 << 40: "1 PiB", 1 << 52: "4096 PiB", -1: "-1 KiB"} {
 		if got := cli.FormatSize(size); got != want {
 			t.Errorf("FormatSize(%d) = %q, want %q", size, got, want)
@@ -38,7 +41,12 @@ func TestFormatSize(t *testing.T) {
 
 func TestSince(t *testing.T) {
 	now := time.Date(2026, 5, 2, 12, 0, 0, 0, time.UTC)
-	for text, want := range map[string]time.Duration{"3h": 3 * time.Hour, "1d": 24 * time.Hour, "1d10h": 34 * time.Hour, "5": 5 * time.Hour} {
+	for text, want := range map[string]time.Duration{
+		"3h":    3 * time.Hour,
+		"1d":    24 * time.Hour,
+		"1d10h": 34 * time.Hour,
+		"5":     5 * time.Hour,
+	} {
 		if got, err := cli.Since(text, now); err != nil || got != now.Add(-want).UnixMilli() {
 			t.Errorf("Since(%q) = %d, %v", text, got, err)
 		}

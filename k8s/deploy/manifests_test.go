@@ -13,7 +13,8 @@ import (
 // TestManifests checks that the output of kustomize contains only fields that Kubernetes knows.
 func TestManifests(t *testing.T) {
 	decoder := serializer.NewCodecFactory(clientgo.Scheme, serializer.EnableStrict).UniversalDeserializer()
-	for _, dir := range []string{"base", "snapshots", "operator", "scheduler", "monitoring", "monitoring-with-api-tls", "pools", "migration"} {
+	for _, dir := range []string{"base", "snapshots", "operator", "scheduler", "monitoring", "monitoring-with-api-tls",
+		"pools", "migration"} {
 		all, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
 		if err != nil {
 			t.Errorf("%s: %v", dir, err)

@@ -50,9 +50,15 @@ func scrapeMetrics(t *testing.T) (healthy, broken string) {
 			c.Register(n)
 		}
 		spawn := func(name string, nodes ...string) {
-			c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: name, Props: map[string]string{"DrbdOptions/auto-quorum": "suspend-io"},
-				SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(len(nodes))), NodeNameList: nodes}})
-			c.Must("POST", "/v1/resource-groups/"+name+"/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{4096}})
+			c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+				Name:         name,
+				Props:        map[string]string{"DrbdOptions/auto-quorum": "suspend-io"},
+				SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(len(nodes))), NodeNameList: nodes},
+			})
+			c.Must("POST", "/v1/resource-groups/"+name+"/spawn", v1.ResourceGroupSpawn{
+				ResourceDefinitionName: name,
+				VolumeSizes:            []int64{4096},
+			})
 		}
 		spawn("web", "n1", "n2", "n3")
 		spawn("db", "n1", "n2", "n3")
@@ -85,7 +91,9 @@ func TestDashboard(t *testing.T) {
 	readYAML(t, "monitoring/dashboard.json", &dashboard)
 	healthy, _ := scrapeMetrics(t)
 	names := regexp.MustCompile(`(linstor|holdfast|drbd)_[a-z_]+`).FindAllString(fmt.Sprint(dashboard), -1)
-	if missing := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return strings.Contains(healthy, "\n"+n) }); len(missing) > 0 || len(names) == 0 {
+	if missing := slices.DeleteFunc(slices.Clone(names), func(n string) bool {
+		return strings.Contains(healthy, "\n"+n)
+	}); len(missing) > 0 || len(names) == 0 {
 		t.Errorf("the dashboard queries %v; missing metrics: %v", names, missing)
 	}
 }
@@ -109,7 +117,8 @@ func TestAlertsFire(t *testing.T) {
 			values[m[1]][hour] = m[2] + "+0x59"
 		}
 	}
-	values[`kube_deployment_status_replicas_unavailable{deployment="linstor-csi-controller"}`] = &[2]string{"0+0x59", "1+0x59"}
+	values[`kube_deployment_status_replicas_unavailable{deployment="linstor-csi-controller"}`] = &[2]string{"0+0x59",
+		"1+0x59"}
 	values[`kube_daemonset_status_number_unavailable{daemonset="ha-controller"}`] = &[2]string{"0+0x59", "1+0x59"}
 	var series []object
 	for name, v := range values {
@@ -117,17 +126,26 @@ func TestAlertsFire(t *testing.T) {
 	}
 	checks := []object{{"expr": "count_over_time(ALERTS[1h])", "eval_time": "59m"}}
 	for _, m := range regexp.MustCompile(`alert:(\w+)`).FindAllStringSubmatch(fmt.Sprint(rules), -1) {
-		checks = append(checks, object{"expr": `absent_over_time(ALERTS{alertstate="firing",alertname="` + m[1] + `"}[3h])`, "eval_time": "140m"})
+		checks = append(checks, object{
+			"expr":      `absent_over_time(ALERTS{alertstate="firing",alertname="` + m[1] + `"}[3h])`,
+			"eval_time": "140m",
+		})
 	}
 	dir := t.TempDir()
-	for name, content := range map[string]object{"rules.yaml": rules.Spec,
-		"test.yaml": {"rule_files": []string{"rules.yaml"}, "tests": []object{{"interval": "1m", "input_series": series, "promql_expr_test": checks}}}} {
+	for name, content := range map[string]object{
+		"rules.yaml": rules.Spec,
+		"test.yaml": {
+			"rule_files": []string{"rules.yaml"},
+			"tests":      []object{{"interval": "1m", "input_series": series, "promql_expr_test": checks}},
+		},
+	} {
 		data, err := yaml.Marshal(content)
 		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if out, err := exec.Command("promtool", "test", "rules", filepath.Join(dir, "test.yaml")).CombinedOutput(); err != nil || len(checks) < 10 {
+	if out, err := exec.Command("promtool", "test", "rules", filepath.Join(dir, "test.yaml")).
+		CombinedOutput(); err != nil || len(checks) < 10 {
 		t.Errorf("%d checks: %v\n%s", len(checks), err, out)
 	}
 }

@@ -52,8 +52,10 @@ func TestStorageClassPolicy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for params, wantErr := range map[string]string{
-		`{linstor.csi.linbit.com/autoPlace: "2", storagePool: a, csi.storage.k8s.io/fstype: xfs, DrbdOptions/Net/max-buffers: "1", property.linstor.csi.linbit.com/X: "1"}`: "",
-		`{linstor.csi.linbit.com/AutoPlace: "2", encryption: "true", layerList: "drbd storage"}`:                                                                            "",
+		`{linstor.csi.linbit.com/autoPlace: "2", storagePool: a, csi.storage.k8s.io/fstype: xfs, ` +
+			`DrbdOptions/Net/max-buffers: "1", property.linstor.csi.linbit.com/X: "1"}`: "",
+		`{linstor.csi.linbit.com/AutoPlace: "2", encryption: "true", layerList: ` +
+			`"drbd storage"}`: "",
 		`{storagePol: a}`:                         "unknown: storagepol; valid parameters are allowremotevolumeaccess,",
 		`{linstor.csi.linbit.com/autoPlace: two}`: "at least 1",
 		`{layerList: drbd}`:                       "must end with storage",

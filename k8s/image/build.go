@@ -81,7 +81,8 @@ func selectDefinitions(only []string) ([]definition, error) {
 	for _, name := range only {
 		d, ok := known[name]
 		if !ok {
-			return nil, fmt.Errorf("unknown image %q; use %s", name, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+			return nil, fmt.Errorf("unknown image %q; use %s",
+				name, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 		}
 		out = append(out, d)
 	}
@@ -117,7 +118,8 @@ func (d definition) addedFiles(bin, arch string) (map[string]file, error) {
 func (d definition) assemble(root rootFS, files map[string]file, arch string) (v1.Image, error) {
 	missing := slices.DeleteFunc(slices.Clone(d.tools), func(tool string) bool { return root.executables[tool] })
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("base %s is missing %s; add the packages to it", d.base.name, strings.Join(missing, ", "))
+		return nil, fmt.Errorf("base %s is missing %s; add the packages to it",
+			d.base.name, strings.Join(missing, ", "))
 	}
 	top, err := layerOf(files)
 	if err != nil {
@@ -128,8 +130,12 @@ func (d definition) assemble(root rootFS, files map[string]file, arch string) (v
 
 func imageOf(arch, entry string, env []string, layers ...v1.Layer) (v1.Image, error) {
 	image := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	image, err := mutate.ConfigFile(image, &v1.ConfigFile{OS: "linux", Architecture: arch, RootFS: v1.RootFS{Type: "layers"},
-		Config: v1.Config{Entrypoint: []string{entry}, Env: append([]string{"PATH=" + searchPath}, env...)}})
+	image, err := mutate.ConfigFile(image, &v1.ConfigFile{
+		OS:           "linux",
+		Architecture: arch,
+		RootFS:       v1.RootFS{Type: "layers"},
+		Config:       v1.Config{Entrypoint: []string{entry}, Env: append([]string{"PATH=" + searchPath}, env...)},
+	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot configure the image: %w", err)
 	}

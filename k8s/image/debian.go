@@ -54,7 +54,8 @@ func (b builder) bootstrap(ctx context.Context, from base, arch string) (rootFS,
 	if _, err := os.Stat(file); err != nil {
 		fmt.Fprintf(os.Stderr, "image: installing the Debian packages of base %s for %s\n", from.name, arch)
 		if err := runBootstrap(ctx, args, file); err != nil {
-			return rootFS{}, fmt.Errorf("cannot install base %s for %s: %w; this needs the package mmdebstrap, and qemu-user-static with binfmt_misc for a foreign architecture", from.name, arch, err)
+			return rootFS{}, fmt.Errorf("cannot install base %s for %s: %w; this needs the package mmdebstrap, "+
+				"and qemu-user-static with binfmt_misc for a foreign architecture", from.name, arch, err)
 		}
 	}
 	layer, err := tarball.LayerFromFile(file, tarball.WithMediaType(types.OCILayer))

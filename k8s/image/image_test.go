@@ -31,7 +31,10 @@ func sampleArchive(t *testing.T) string {
 	t.Helper()
 	var images []v1.Image
 	for _, arch := range []string{"amd64", "arm64"} {
-		layer, err := layerOf(map[string]file{"usr/sbin/" + arch: {data: []byte(arch), mode: 0o755}, "bin": {link: "usr/bin"}})
+		layer, err := layerOf(map[string]file{
+			"usr/sbin/" + arch: {data: []byte(arch), mode: 0o755},
+			"bin":              {link: "usr/bin"},
+		})
 		check(t, err)
 		image, err := imageOf(arch, "/usr/sbin/"+arch, nil, layer)
 		check(t, err)
@@ -77,7 +80,12 @@ func TestBadInput(t *testing.T) {
 	self, err := os.Executable()
 	check(t, err)
 	check(t, os.Symlink(self, filepath.Join(bin, "app")))
-	d := definition{name: "app", base: base{name: "small"}, binaries: []string{"app"}, tools: []string{"lvs", "lvextend"}}
+	d := definition{
+		name:     "app",
+		base:     base{name: "small"},
+		binaries: []string{"app"},
+		tools:    []string{"lvs", "lvextend"},
+	}
 	foreign := map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]
 	_, wrongBinary := d.addedFiles(bin, foreign)
 	_, wrongArchitecture := d.addedFiles(bin, "x86")

@@ -51,7 +51,12 @@ func definitions() []definition {
 	client := map[string]string{"usr/bin/linstor": "holdfast"}
 	lvm := map[string]string{"etc/lvm/lvmlocal.conf": lvmConfig}
 	return []definition{
-		{name: "holdfast-controller", base: minimal, binaries: []string{"holdfast-controller", "holdfast"}, links: client},
+		{
+			name:     "holdfast-controller",
+			base:     minimal,
+			binaries: []string{"holdfast-controller", "holdfast"},
+			links:    client,
+		},
 		{name: "holdfast-operator", base: minimal, binaries: []string{"holdfast-operator"}},
 		{name: "holdfast-ha", base: minimal, binaries: []string{"holdfast-ha"},
 			links: map[string]string{"agent": "usr/bin/holdfast-ha"}},
@@ -77,7 +82,8 @@ func satelliteTools() []string {
 		"drbdmeta", "drbdsetup", "e2fsck", "fallocate", "find", "flock", "getent", "grep", "id", "ip", "kill", "ln",
 		"losetup", "ls", "lsblk", "lvchange", "lvconvert", "lvcreate", "lvextend", "lvm", "lvremove", "lvrename",
 		"lvresize", "lvs", "make-bcache", "mkdir", "mkfs.ext4", "mkfs.xfs", "modinfo", "modprobe", "mount", "mv",
-		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee", "thin_check",
+		"nvme", "pvcreate", "pvs", "resize2fs", "rm", "rmdir", "sh", "socat", "ss", "stat", "sync", "tail", "tee",
+		"thin_check",
 		"thin_delta", "thin_dump", "truncate", "udevadm", "umount", "vgchange", "vgcreate", "vgs", "wipefs",
 		"xfs_growfs", "xfs_repair", "zfs", "zpool", "zstd",
 	}

@@ -18,7 +18,8 @@ import (
 func push(ctx context.Context, registry string, archives []string) error {
 	// Without a host, the library would push to Docker Hub.
 	if host, _, _ := strings.Cut(registry, "/"); !strings.ContainsAny(host, ".:") || strings.Contains(registry, "://") {
-		return fmt.Errorf("registry %q does not start with a host name; write it like registry.example/storage", registry)
+		return fmt.Errorf("registry %q does not start with a host name; write it like registry.example/storage",
+			registry)
 	}
 	if len(archives) == 0 {
 		return errors.New("no archive specified; 'make images' writes them to dist/images")
@@ -57,7 +58,8 @@ func pushArchive(ctx context.Context, registry, archive string) error {
 		if err != nil {
 			return err
 		}
-		if err := remote.WriteIndex(tag, index, remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
+		if err := remote.WriteIndex(tag, index, remote.WithContext(ctx),
+			remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
 			return err
 		}
 		fmt.Println(tag)

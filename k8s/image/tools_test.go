@@ -15,7 +15,8 @@ import (
 // TestSatelliteTools compares the commands in the satellite's source with the tools of its image.
 func TestSatelliteTools(t *testing.T) {
 	// The gateway's services, and their part of a support report, need the host's systemd and do not run in pods.
-	hostOnly := []string{"drbd-reactorctl", "ip6tables", "iptables", "journalctl", "ping", "rpc.nfsd", "systemctl", "systemd-run"}
+	hostOnly := []string{"drbd-reactorctl", "ip6tables", "iptables", "journalctl", "ping", "rpc.nfsd", "systemctl",
+		"systemd-run"}
 	commands := commandsIn(satelliteSource(t))
 	delete(commands, "adjust") // a subcommand of drbdadm, in a variable named argv
 	for _, known := range []string{"flock", "lvextend", "mkfs.xfs", "getent", "zpool"} {

@@ -53,7 +53,8 @@ func build(readme, docs, out string) error {
 		return err
 	}
 	// The README is rendered into the same directory as the documents, so its links lose the docs/ prefix.
-	first.Body = template.HTML(strings.ReplaceAll(string(first.Body), `href="docs/`, `href="`)) //nolint:gosec // our own document
+	first.Body = template.HTML(strings.ReplaceAll(string(first.Body), `href="docs/`,
+		`href="`)) //nolint:gosec // our own document
 	pages, err := renderAll(md, docs)
 	if err != nil {
 		return err
@@ -96,8 +97,13 @@ func render(md goldmark.Markdown, path, name, section string) (*page, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	title, _, _ := strings.Cut(strings.TrimPrefix(string(text), "# "), "\n")
-	return &page{Path: name, Title: title, Section: section, Root: strings.Repeat("../", strings.Count(name, "/")),
-		Body: template.HTML(markdownLink.ReplaceAllString(html.String(), "$1.html$2"))}, nil //nolint:gosec // our own documents
+	return &page{
+		Path:    name,
+		Title:   title,
+		Section: section,
+		Root:    strings.Repeat("../", strings.Count(name, "/")),
+		Body:    template.HTML(markdownLink.ReplaceAllString(html.String(), "$1.html$2")),
+	}, nil //nolint:gosec // our own documents
 }
 
 // renderAll renders all documents under a directory, in menu order.
@@ -112,7 +118,8 @@ func renderAll(md goldmark.Markdown, docs string) ([]*page, error) {
 			return err
 		}
 		name = filepath.ToSlash(name)
-		p, err := render(md, path, strings.TrimSuffix(name, ".md")+".html", sections()[filepath.ToSlash(filepath.Dir(name))])
+		p, err := render(md, path, strings.TrimSuffix(name, ".md")+".html",
+			sections()[filepath.ToSlash(filepath.Dir(name))])
 		out = append(out, p)
 		return err
 	})

@@ -22,7 +22,8 @@ func TestEveryEndpointHasAuthzRule(t *testing.T) {
 		known := authz.Routes()
 		for _, c := range endpoints {
 			if !slices.Contains(known, c) {
-				t.Errorf("%s has no row in internal/controller/api/authz/routes.go; add a row that defines who may call it", c)
+				t.Errorf("%s has no row in internal/controller/api/authz/routes.go; "+
+					"add a row that defines who may call it", c)
 			}
 		}
 		for _, k := range known {
@@ -35,7 +36,9 @@ func TestEveryEndpointHasAuthzRule(t *testing.T) {
 
 // runWithTokenAuth runs a test on a cluster with token authentication enabled. The test receives a function
 // that sends a request with a given token, and the root token.
-func runWithTokenAuth(t *testing.T, test func(e *env, sendAs func(token, method, path, body string) response, root string)) {
+func runWithTokenAuth(
+	t *testing.T, test func(e *env, sendAs func(token, method, path, body string) response, root string),
+) {
 	t.Helper()
 	run(t, 2, func(e *env) {
 		root := e.mustSend("POST", "/v1/controller/auth/initialize-token-auth", `{}`).first().ObjRefs["token"]
@@ -56,27 +59,33 @@ func TestRequestsWithoutTokenAreRejected(t *testing.T) {
 			if strings.Contains(path, "/internal/backups/request") {
 				// LINSTOR controllers call these endpoints without credentials. The tests of package
 				// backuprunner cover the checks that apply instead.
-				if status, body := e.Call(method, path, map[string]string{}); status < 400 && !strings.HasSuffix(path, "Done") {
+				if status, body := e.Call(method, path, map[string]string{}); status < 400 &&
+					!strings.HasSuffix(path, "Done") {
 					t.Errorf("%s accepts any caller: %s", endpoint, body)
 				}
 				continue
 			}
 			path = strings.NewReplacer("{", "", "...}", "", "}", "").Replace(path)
-			for _, headers := range [][]string{nil, {"Authorization", "Bearer wrong"}, {"Authorization", "Basic cm9vdDpyb290"}} {
+			for _, headers := range [][]string{nil, {"Authorization", "Bearer wrong"},
+				{"Authorization", "Basic cm9vdDpyb290"}} {
 				r := e.send(method, path, "", headers...)
 				r.wantStatus(want)
-				if want != http.StatusOK && (r.header.Get("WWW-Authenticate") == "" || !strings.Contains(string(r.body), "linstor token create")) {
+				if want != http.StatusOK &&
+					(r.header.Get("WWW-Authenticate") == "" ||
+						!strings.Contains(string(r.body), "linstor token create")) {
 					t.Errorf("%s does not say how to authenticate: %v %s", endpoint, r.header, r.body)
 				}
 			}
 		}
 		sendAs(root, "GET", "/v1/nodes", "").wantStatus(http.StatusOK)
 		// The web UI requires the same authentication as the API, and asks for a token otherwise.
-		if r := e.send("GET", "/", ""); r.status != http.StatusUnauthorized || !strings.Contains(string(r.body), "/web/login") {
+		if r := e.send("GET", "/", ""); r.status != http.StatusUnauthorized ||
+			!strings.Contains(string(r.body), "/web/login") {
 			t.Errorf("the web UI returned %d %s", r.status, r.body)
 		}
 		e.send("GET", "/web/events", "").wantStatus(http.StatusUnauthorized)
-		e.send("GET", "/", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("token:"+root))).wantStatus(http.StatusOK)
+		e.send("GET", "/", "", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("token:"+root))).
+			wantStatus(http.StatusOK)
 	})
 }
 
@@ -88,12 +97,19 @@ func TestTokensHaveRoles(t *testing.T) {
 			return r.first().ObjRefs["token"]
 		}
 		for _, g := range []string{"web", "db"} {
-			sendAs(root, "POST", "/v1/resource-groups", `{"name":"`+g+`","select_filter":{"place_count":1,"layer_stack":["STORAGE"]}}`).wantStatus(http.StatusCreated)
+			sendAs(root, "POST", "/v1/resource-groups",
+				`{"name":"`+g+`","select_filter":{"place_count":1,"layer_stack":["STORAGE"]}}`).
+				wantStatus(http.StatusCreated)
 		}
-		spawn := func(name string) string { return `{"resource_definition_name":"` + name + `","volume_sizes":[65536]}` }
+		spawn := func(name string) string {
+			return `{"resource_definition_name":"` + name + `","volume_sizes":[65536]}`
+		}
 		sendAs(root, "POST", "/v1/resource-groups/db/spawn", spawn("foreign")).wantStatus(http.StatusCreated)
-		reader, tenant, operator := createToken(`{"description":"r","role":"reader"}`), createToken(`{"description":"t","resource_groups":["WEB"]}`), createToken(`{"description":"o","role":"operator"}`)
-		provisioner, pools := createToken(`{"description":"p","role":"provisioner"}`), createToken(`{"description":"c","role":"pool-creator"}`)
+		reader, tenant, operator := createToken(`{"description":"r","role":"reader"}`),
+			createToken(`{"description":"t","resource_groups":["WEB"]}`),
+			createToken(`{"description":"o","role":"operator"}`)
+		provisioner, pools := createToken(`{"description":"p","role":"provisioner"}`),
+			createToken(`{"description":"c","role":"pool-creator"}`)
 		const pool = `{"storage_pool_name":"more","provider_kind":"DISKLESS"}`
 		tests := []struct {
 			token, method, path, body string
@@ -107,8 +123,14 @@ func TestTokensHaveRoles(t *testing.T) {
 			{tenant, "POST", "/v1/resource-groups/web/spawn", spawn("owned"), 201},
 			{tenant, "POST", "/v1/resource-groups/db/spawn", spawn("no"), 403},
 			{tenant, "POST", "/v1/resource-definitions", `{"resource_definition":{"name":"no"}}`, 403},
-			{tenant, "POST", "/v1/resource-definitions", `{"resource_definition":{"name":"no","resource_group_name":"db"}}`, 403},
-			{tenant, "POST", "/v1/resource-definitions", `{"resource_definition":{"name":"also","resource_group_name":"web"}}`, 201},
+			{
+				tenant, "POST", "/v1/resource-definitions",
+				`{"resource_definition":{"name":"no","resource_group_name":"db"}}`, 403,
+			},
+			{
+				tenant, "POST", "/v1/resource-definitions",
+				`{"resource_definition":{"name":"also","resource_group_name":"web"}}`, 201,
+			},
 			{tenant, "PUT", "/v1/resource-definitions/owned", `{"resource_group":"db"}`, 403},
 			{tenant, "PUT", "/v1/resource-definitions/owned", `{"override_props":{"files/etc/x":"True"}}`, 403},
 			{root, "PUT", "/v1/resource-definitions/owned", `{"override_props":{"files/etc/x":"True"}}`, 200},
@@ -163,13 +185,15 @@ func TestTokenRevocation(t *testing.T) {
 		sendAs(wrongIP, "GET", "/v1/nodes", "").wantStatus(401)
 		rightIP, _ := createToken(`{"description":"here","ip_filter":"192.0.2.1"}`)
 		sendAs(rightIP, "GET", "/v1/nodes", "").wantStatus(200)
-		sendAs(root, "POST", "/v1/controller/auth/token", `{"description":"past","expires_at":"1999-01-02"}`).wantStatus(500)
+		sendAs(root, "POST", "/v1/controller/auth/token", `{"description":"past","expires_at":"1999-01-02"}`).
+			wantStatus(500)
 		list := sendAs(root, "GET", "/v1/controller/auth/token", "")
 		if got := decode[v1.AuthTokenListResponse](list); got.Count != 4 || got.List[1].DeletedAt == "" {
 			t.Errorf("token list = %s", list.body)
 		}
 		for tok := range e.World().Tokens.All {
-			if strings.Contains(string(list.body), tok.Hash) || slices.Contains([]string{root, toggled, rightIP}, tok.Hash) {
+			if strings.Contains(string(list.body), tok.Hash) ||
+				slices.Contains([]string{root, toggled, rightIP}, tok.Hash) {
 				t.Error("a token hash is exposed, or a token is stored in plaintext")
 			}
 		}
@@ -196,7 +220,8 @@ func TestAuditStream(t *testing.T) {
 		cancel()
 		<-done
 		text := stream.Body.String()
-		for _, want := range []string{`"path":"/v1/encryption/passphrase"`, `"status":201`, `"role":"administrator"`, `"method":"DELETE"`, `"status":401`} {
+		for _, want := range []string{`"path":"/v1/encryption/passphrase"`, `"status":201`, `"role":"administrator"`,
+			`"method":"DELETE"`, `"status":401`} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s is missing in %s", want, text)
 			}
@@ -214,7 +239,8 @@ func TestRevocationEndsStreams(t *testing.T) {
 		"Basic":  func(r *http.Request, token string) { r.SetBasicAuth("token", token) },
 	} {
 		runWithTokenAuth(t, func(e *env, sendAs func(token, method, path, body string) response, root string) {
-			rc := sendAs(root, "POST", "/v1/controller/auth/token", `{"description":"a","role":"administrator"}`).first()
+			rc := sendAs(root, "POST", "/v1/controller/auth/token", `{"description":"a","role":"administrator"}`).
+				first()
 			ctx, cancel := context.WithCancel(e.t.Context())
 			r := httptest.NewRequestWithContext(ctx, "GET", "/v1/events/audit", nil)
 			authenticate(r, rc.ObjRefs["token"])
@@ -225,7 +251,8 @@ func TestRevocationEndsStreams(t *testing.T) {
 			}()
 			synctest.Wait()
 			sendAs(root, "DELETE", "/v1/controller/auth/token/"+rc.ObjRefs["id"], "").wantStatus(http.StatusOK)
-			sendAs(root, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).wantStatus(http.StatusCreated)
+			sendAs(root, "POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`).
+				wantStatus(http.StatusCreated)
 			synctest.Wait()
 			cancel()
 			<-done

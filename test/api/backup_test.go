@@ -14,27 +14,34 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/shipping/shippingtest"
 )
 
-const s3Remote = `{"remote_name":"S3r","endpoint":"http://s3","bucket":"b","region":"r","access_key":"AKIAHUSH","secret_key":"hushhush"}`
+const s3Remote = `{"remote_name":"S3r","endpoint":"http://s3","bucket":"b","region":"r","access_key":"AKIAHUSH",` +
+	`"secret_key":"hushhush"}`
 
 // TestRemotes creates, modifies and deletes remotes, and checks that no response contains a secret.
 func TestRemotes(t *testing.T) {
 	run(t, 0, func(e *env) {
-		if r := e.send("POST", "/v1/remotes/s3", s3Remote); r.first().RetCode.Number() != v1.FailNotFoundCryptKey.Number() {
+		if r := e.send("POST", "/v1/remotes/s3", s3Remote); r.first().
+			RetCode.Number() != v1.FailNotFoundCryptKey.Number() {
 			t.Errorf("without a master passphrase: %s", r.body)
 		}
 		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
 		e.mustSend("POST", "/v1/remotes/s3", s3Remote)
-		e.mustSend("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com","passphrase":"hushhush","cluster_id":"id"}`)
-		e.mustSend("POST", "/v1/remotes/ebs", `{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"AKIAHUSH","secret_key":"hushhush"}`)
+		e.mustSend("POST", "/v1/remotes/linstor",
+			`{"remote_name":"other","url":"far.example.com","passphrase":"hushhush","cluster_id":"id"}`)
+		e.mustSend("POST", "/v1/remotes/ebs",
+			`{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"AKIAHUSH",`+
+				`"secret_key":"hushhush"}`)
 		e.mustSend("PUT", "/v1/remotes/s3/s3R", `{"bucket":"c"}`)
-		for _, path := range []string{"/v1/remotes", "/v1/remotes/s3", "/v1/remotes/linstor", "/v1/remotes/ebs", "/v1/journal", "/v1/controller/properties"} {
+		for _, path := range []string{"/v1/remotes", "/v1/remotes/s3", "/v1/remotes/linstor", "/v1/remotes/ebs",
+			"/v1/journal", "/v1/controller/properties"} {
 			if body := string(e.mustSend("GET", path, "").body); strings.Contains(strings.ToLower(body), "hush") {
 				t.Errorf("%s exposes a secret: %s", path, body)
 			}
 		}
 		all := decode[v1.RemoteList](e.mustSend("GET", "/v1/remotes", ""))
 		s3Modified := len(all.S3Remotes) == 1 && all.S3Remotes[0].Bucket == "c"
-		if !s3Modified || all.LinstorRemotes[0].URL != "http://far.example.com:3370" || all.EbsRemotes[0].Region != "eu-central-1" {
+		if !s3Modified || all.LinstorRemotes[0].URL != "http://far.example.com:3370" ||
+			all.EbsRemotes[0].Region != "eu-central-1" {
 			t.Errorf("remotes = %+v", all)
 		}
 		for call, code := range map[string]v1.Code{
@@ -54,7 +61,8 @@ func TestRemotes(t *testing.T) {
 			`DELETE /v1/remotes/s3r/backups?timestamp=soon&dryrun=true`:          v1.FailInvalidTimeParam,
 		} {
 			parts := append(strings.SplitN(call, " ", 3), "")
-			if got := e.send(parts[0], parts[1], parts[2]).first(); got.RetCode.Number() != code.Number() || got.Cause == "" || got.Correction == "" {
+			if got := e.send(parts[0], parts[1], parts[2]).first(); got.RetCode.Number() != code.Number() ||
+				got.Cause == "" || got.Correction == "" {
 				t.Errorf("%s returned %+v", call, got)
 			}
 		}
@@ -79,7 +87,8 @@ func TestDryRunOfBackups(t *testing.T) {
 		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"hush"}`)
 		e.mustSend("POST", "/v1/remotes/s3", s3Remote)
 		e.mustSend("POST", "/v1/remotes/linstor", `{"remote_name":"other","url":"far.example.com"}`)
-		e.mustSend("POST", "/v1/remotes/ebs", `{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}`)
+		e.mustSend("POST", "/v1/remotes/ebs",
+			`{"remote_name":"cloud","availability_zone":"eu-central-1a","access_key":"a","secret_key":"s"}`)
 		e.mustSend("POST", "/v1/schedules", `{"schedule_name":"daily","full_cron":"0 3 * * *"}`)
 		e.mustSend("PUT", "/v1/remotes/s3r/backups/schedule/daily/enable", `{}`)
 		e.spawn("data", 64*mib)
@@ -128,7 +137,8 @@ DELETE /v1/remotes/s3r/backups?all=true`
 				t.Errorf("%s %s is not covered by a dry run", rt.Method, rt.Path)
 			}
 		}
-		if list := decode[v1.BackupList](e.mustSend(http.MethodGet, "/v1/remotes/s3r/backups", "")); len(list.Linstor) != 1 {
+		if list := decode[v1.BackupList](e.mustSend(http.MethodGet, "/v1/remotes/s3r/backups",
+			"")); len(list.Linstor) != 1 {
 			t.Errorf("backups = %+v", list)
 		}
 	})

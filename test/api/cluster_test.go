@@ -42,7 +42,8 @@ func run(t *testing.T, nodes int, test func(e *env), prepare ...func(e *env)) {
 		for i := range nodes {
 			e.register(nodeName(i))
 		}
-		e.mustSend("POST", "/v1/resource-groups", `{"name":"grp","select_filter":{"place_count":2,"layer_stack":["STORAGE"]}}`)
+		e.mustSend("POST", "/v1/resource-groups",
+			`{"name":"grp","select_filter":{"place_count":2,"layer_stack":["STORAGE"]}}`)
 		synctest.Wait()
 		test(e)
 	})
@@ -90,7 +91,13 @@ func (e *env) send(method, path, body string, headers ...string) response {
 	w := httptest.NewRecorder()
 	e.Controller().API().ServeHTTP(w, r)
 	checkResponse(e.t, httptest.NewRequest(method, path, nil), w)
-	return response{t: e.t, request: method + " " + path + " " + body, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
+	return response{
+		t:       e.t,
+		request: method + " " + path + " " + body,
+		status:  w.Code,
+		header:  w.Header(),
+		body:    w.Body.Bytes(),
+	}
 }
 
 // mustSend sends a request and fails the test unless it succeeds.
@@ -197,7 +204,8 @@ func (r response) entry(code v1.Code) (v1.ApiCallRc, bool) {
 // spawn spawns a resource with one volume from the group "grp".
 func (e *env) spawn(name string, size int64) {
 	e.t.Helper()
-	e.mustSend("POST", "/v1/resource-groups/grp/spawn", fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[%d]}`, name, size)).
+	e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+		fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[%d]}`, name, size)).
 		wantStatus(http.StatusCreated)
 }
 
@@ -205,7 +213,8 @@ func (e *env) spawn(name string, size int64) {
 func (e *env) replicas(definition string) map[string]v1.ResourceWithVolumes {
 	e.t.Helper()
 	out := map[string]v1.ResourceWithVolumes{}
-	for _, r := range decode[[]v1.ResourceWithVolumes](e.mustSend("GET", "/v1/view/resources?resources="+definition, "")) {
+	for _, r := range decode[[]v1.ResourceWithVolumes](e.mustSend("GET",
+		"/v1/view/resources?resources="+definition, "")) {
 		out[r.NodeName] = r
 	}
 	return out

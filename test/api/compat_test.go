@@ -27,7 +27,8 @@ func TestDefaultGroupIsRecreated(t *testing.T) {
 func TestNodeWithoutInterface(t *testing.T) {
 	run(t, 1, func(e *env) {
 		e.mustSend("DELETE", "/v1/nodes/n1/net-interfaces/default", "")
-		e.mustSend("PUT", "/v1/nodes/n1", `{"override_props":{"Aux/rack":"7"}}`).wantFirst(200, v1.MaskNode|v1.MaskModify|v1.Modified)
+		e.mustSend("PUT", "/v1/nodes/n1", `{"override_props":{"Aux/rack":"7"}}`).
+			wantFirst(200, v1.MaskNode|v1.MaskModify|v1.Modified)
 	})
 }
 
@@ -36,7 +37,10 @@ func TestUnknownPoolsAreReported(t *testing.T) {
 	run(t, 2, func(e *env) {
 		const filter = `"select_filter":{"place_count":1,"storage_pool_list":["pool","typo"]}`
 		for _, call := range [][2]string{
-			{"/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],` + filter + `}`},
+			{
+				"/v1/resource-groups/grp/spawn",
+				`{"resource_definition_name":"data","volume_sizes":[65536],` + filter + `}`,
+			},
 			{"/v1/resource-definitions/data/autoplace", `{` + filter + `}`},
 		} {
 			r := e.mustSend("POST", call[0], call[1])

@@ -24,7 +24,9 @@ func runLayered(t *testing.T, test func(e *env)) {
 			simhost.NewCaches(n.Machine)
 			simhost.NewBcache(n.Machine)
 			simhost.NewThrottles(n.Machine)
-			n.Machine.Register("id", func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{Stdout: []byte("7\n")} })
+			n.Machine.Register("id", func(*simhost.Machine, hostio.Cmd) hostio.Result {
+				return hostio.Result{Stdout: []byte("7\n")}
+			})
 			n.Start(slog.New(slog.DiscardHandler))
 		}
 		time.Sleep(time.Minute) // simulated time
@@ -44,21 +46,32 @@ type plannedCall struct {
 // was in the plan and that every planned command is run.
 func TestLayeredPlansMatchExecution(t *testing.T) {
 	stacks := map[string][2]string{
-		"replicated":        {`["DRBD","STORAGE"]`, `{"FileSystem/Type":"ext4","FileSystem/MkfsParams":"-L data","FileSystem/User":"7"}`},
-		"xfs":               {`["DRBD","STORAGE"]`, `{"FileSystem/Type":"xfs","FileSystem/User":"7"}`},
-		"plain":             {`["STORAGE"]`, `{"FileSystem/Type":"ext4","sys/fs/blkio_throttle_write":"1048576"}`},
-		"limited":           {`["DRBD","STORAGE"]`, `{"sys/fs/blkio_throttle_write":"1048576","sys/fs/blkio_throttle_read_iops":"100"}`},
+		"replicated": {
+			`["DRBD","STORAGE"]`, `{"FileSystem/Type":"ext4","FileSystem/MkfsParams":"-L data","FileSystem/User":"7"}`,
+		},
+		"xfs":   {`["DRBD","STORAGE"]`, `{"FileSystem/Type":"xfs","FileSystem/User":"7"}`},
+		"plain": {`["STORAGE"]`, `{"FileSystem/Type":"ext4","sys/fs/blkio_throttle_write":"1048576"}`},
+		"limited": {
+			`["DRBD","STORAGE"]`, `{"sys/fs/blkio_throttle_write":"1048576","sys/fs/blkio_throttle_read_iops":"100"}`,
+		},
 		"encrypted":         {`["DRBD","LUKS","STORAGE"]`, `{"FileSystem/Type":"ext4"}`},
 		"external metadata": {`["DRBD","STORAGE"]`, `{"StorPoolNameDrbdMeta":"pool"}`},
-		"writecache":        {`["DRBD","WRITECACHE","STORAGE"]`, `{"Writecache/PoolName":"pool","Writecache/Size":"20%"}`},
-		"cache":             {`["DRBD","CACHE","STORAGE"]`, `{"Cache/CachePool":"pool","Cache/MetaPool":"pool"}`},
-		"bcache":            {`["DRBD","BCACHE","STORAGE"]`, `{"BCache/PoolName":"pool"}`},
-		"all":               {`["DRBD","WRITECACHE","LUKS","STORAGE"]`, `{"Writecache/PoolName":"pool","Writecache/Size":"20%","StorPoolNameDrbdMeta":"pool","FileSystem/Type":"ext4"}`},
+		"writecache": {`["DRBD","WRITECACHE","STORAGE"]`,
+			`{"Writecache/PoolName":"pool","Writecache/Size":"20%"}`},
+		"cache":  {`["DRBD","CACHE","STORAGE"]`, `{"Cache/CachePool":"pool","Cache/MetaPool":"pool"}`},
+		"bcache": {`["DRBD","BCACHE","STORAGE"]`, `{"BCache/PoolName":"pool"}`},
+		"all": {
+			`["DRBD","WRITECACHE","LUKS","STORAGE"]`,
+			`{"Writecache/PoolName":"pool","Writecache/Size":"20%","StorPoolNameDrbdMeta":"pool",` +
+				`"FileSystem/Type":"ext4"}`,
+		},
 	}
 	for name, c := range stacks {
 		t.Run(name, func(t *testing.T) {
 			runLayered(t, func(e *env) {
-				e.mustSend("POST", "/v1/resource-groups", fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":2,"layer_stack":%s}}`, c[1], c[0]))
+				e.mustSend("POST", "/v1/resource-groups",
+					fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":2,"layer_stack":%s}}`,
+						c[1], c[0]))
 				for _, call := range layeredCalls(strings.Contains(c[0], "DRBD")) {
 					// bcache cannot be resized while DRBD holds it open.
 					if name == "bcache" && call.name == "grow" {
@@ -95,18 +108,50 @@ func expectedFileSystems(call string, replicated bool) int {
 
 func layeredCalls(replicated bool) []plannedCall {
 	calls := []plannedCall{
-		{name: "spawn", method: "POST", path: "/v1/resource-groups/lay/spawn", body: `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2","n3"]}}`},
+		{
+			name:   "spawn",
+			method: "POST",
+			path:   "/v1/resource-groups/lay/spawn",
+			body: `{"resource_definition_name":"data","volume_sizes":[65536],` +
+				`"select_filter":{"node_name_list":["n1","n2","n3"]}}`,
+		},
 		{name: "grow", method: "PUT", path: dataVolumePath, body: `{"size_kib":131072}`},
-		{name: "another replica", method: "POST", path: "/v1/resource-definitions/data/autoplace", body: `{"select_filter":{"place_count":3}}`},
+		{
+			name:   "another replica",
+			method: "POST",
+			path:   "/v1/resource-definitions/data/autoplace",
+			body:   `{"select_filter":{"place_count":3}}`,
+		},
 	}
 	if replicated {
-		calls = append(calls, plannedCall{name: "toggle to diskless", method: "PUT", path: "/v1/resource-definitions/data/resources/n3/toggle-disk/diskless"},
-			plannedCall{name: "add a volume", method: "POST", path: "/v1/resource-definitions/data/volume-definitions", body: `{"volume_definition":{"size_kib":65536}}`},
-			plannedCall{name: "delete the volume", method: "DELETE", path: "/v1/resource-definitions/data/volume-definitions/1"},
-			plannedCall{name: "toggle to diskful", method: "PUT", path: "/v1/resource-definitions/data/resources/n3/toggle-disk/diskful/pool",
-				optional: map[string]string{"tee /sys/fs/cgroup/": "a reattached loop device still has its limits"}})
+		calls = append(calls, plannedCall{
+			name:   "toggle to diskless",
+			method: "PUT",
+			path:   "/v1/resource-definitions/data/resources/n3/toggle-disk/diskless",
+		},
+			plannedCall{
+				name:   "add a volume",
+				method: "POST",
+				path:   "/v1/resource-definitions/data/volume-definitions",
+				body:   `{"volume_definition":{"size_kib":65536}}`,
+			},
+			plannedCall{
+				name:   "delete the volume",
+				method: "DELETE",
+				path:   "/v1/resource-definitions/data/volume-definitions/1",
+			},
+			plannedCall{
+				name:     "toggle to diskful",
+				method:   "PUT",
+				path:     "/v1/resource-definitions/data/resources/n3/toggle-disk/diskful/pool",
+				optional: map[string]string{"tee /sys/fs/cgroup/": "a reattached loop device still has its limits"},
+			})
 	}
-	return append(calls, plannedCall{name: "delete a replica", method: "DELETE", path: "/v1/resource-definitions/data/resources/n3"},
+	return append(calls, plannedCall{
+		name:   "delete a replica",
+		method: "DELETE",
+		path:   "/v1/resource-definitions/data/resources/n3",
+	},
 		plannedCall{name: "delete", method: "DELETE", path: "/v1/resource-definitions/data"})
 }
 
@@ -142,7 +187,9 @@ func (e *env) checkPlan(call plannedCall) map[string][]string {
 		}
 		ran := e.Node(node).Machine.Commands()
 		for _, p := range want[node] {
-			if !slices.ContainsFunc(ran, func(r simhost.Record) bool { return sameCommand(p, r.String()) }) && call.optionalReason(p) == "" {
+			if !slices.ContainsFunc(ran, func(r simhost.Record) bool {
+				return sameCommand(p, r.String())
+			}) && call.optionalReason(p) == "" {
 				e.t.Errorf("%s: on %s, %q was planned but not run", call.name, node, p)
 			}
 		}
@@ -168,7 +215,7 @@ var randomIDs = regexp.MustCompile(`\b([0-9A-F]{16}|[0-9a-f]{8}(-[0-9a-f]{4}){3}
 func sameCommand(plan, ran string) bool {
 	a, b := strings.Fields(randomIDs.ReplaceAllString(plan, "*")), strings.Fields(randomIDs.ReplaceAllString(ran, "*"))
 	for i := range a {
-		if len(a) != len(b) || a[i] != b[i] && !strings.HasPrefix(a[i], "/dev/storage-of/") {
+		if len(a) != len(b) || (a[i] != b[i] && !strings.HasPrefix(a[i], "/dev/storage-of/")) {
 			return false
 		}
 	}

@@ -14,29 +14,62 @@ import (
 // lists the commands of both nodes.
 func TestRemoteCachePlansMatchExecution(t *testing.T) {
 	for stack, props := range map[string]string{
-		`["NVME","STORAGE"]`:                      `{}`,
-		`["WRITECACHE","NVME","STORAGE"]`:         `{"Writecache/PoolName":"pool","Writecache/Size":"20%"}`,
-		`["CACHE","NVME","STORAGE"]`:              `{"Cache/CachePool":"pool"}`,
-		`["CACHE","WRITECACHE","NVME","STORAGE"]`: `{"Cache/CachePool":"pool","Writecache/PoolName":"pool","Writecache/Size":"20%"}`,
+		`["NVME","STORAGE"]`:              `{}`,
+		`["WRITECACHE","NVME","STORAGE"]`: `{"Writecache/PoolName":"pool","Writecache/Size":"20%"}`,
+		`["CACHE","NVME","STORAGE"]`:      `{"Cache/CachePool":"pool"}`,
+		`["CACHE","WRITECACHE","NVME","STORAGE"]`: `{"Cache/CachePool":"pool","Writecache/PoolName":"pool",` +
+			`"Writecache/Size":"20%"}`,
 	} {
 		t.Run(stack, func(t *testing.T) {
 			runNVMe(t, func(e *env) {
-				e.mustSend("POST", "/v1/resource-groups", fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":1,"layer_stack":%s}}`, props, stack))
+				e.mustSend("POST", "/v1/resource-groups",
+					fmt.Sprintf(`{"name":"lay","props":%s,"select_filter":{"place_count":1,"layer_stack":%s}}`,
+						props, stack))
 				for _, call := range []plannedCall{
-					{name: "target", method: "POST", path: "/v1/resource-groups/lay/spawn", body: `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1"]}}`},
-					{name: "initiator", method: "POST", path: "/v1/resource-definitions/data/resources/n2", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
+					{
+						name:   "target",
+						method: "POST",
+						path:   "/v1/resource-groups/lay/spawn",
+						body: `{"resource_definition_name":"data","volume_sizes":[65536],` +
+							`"select_filter":{"node_name_list":["n1"]}}`,
+					},
+					{
+						name:   "initiator",
+						method: "POST",
+						path:   "/v1/resource-definitions/data/resources/n2",
+						body:   `{"resource":{"flags":["NVME_INITIATOR"]}}`,
+					},
 					{name: "grow", method: "PUT", path: dataVolumePath, body: `{"size_kib":131072}`},
-					{name: "delete the initiator", method: "DELETE", path: "/v1/resource-definitions/data/resources/n2"},
-					{name: "initiator again", method: "POST", path: "/v1/resource-definitions/data/resources/n2", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
+					{
+						name:   "delete the initiator",
+						method: "DELETE",
+						path:   "/v1/resource-definitions/data/resources/n2",
+					},
+					{
+						name:   "initiator again",
+						method: "POST",
+						path:   "/v1/resource-definitions/data/resources/n2",
+						body:   `{"resource":{"flags":["NVME_INITIATOR"]}}`,
+					},
 					{name: "deactivate", method: "POST", path: "/v1/resource-definitions/data/resources/n2/deactivate"},
-					{name: "delete without its cache", method: "DELETE", path: "/v1/resource-definitions/data/resources/n2"},
-					{name: "initiator on another node", method: "POST", path: "/v1/resource-definitions/data/resources/n3", body: `{"resource":{"flags":["NVME_INITIATOR"]}}`},
+					{
+						name:   "delete without its cache",
+						method: "DELETE",
+						path:   "/v1/resource-definitions/data/resources/n2",
+					},
+					{
+						name:   "initiator on another node",
+						method: "POST",
+						path:   "/v1/resource-definitions/data/resources/n3",
+						body:   `{"resource":{"flags":["NVME_INITIATOR"]}}`,
+					},
 				} {
 					got := e.checkPlan(call)
 					if cache := strings.Contains(fmt.Sprint(got["n1"]), "dmsetup"); cache {
 						t.Errorf("%s: a cache is planned on the target: %q", call.name, got["n1"])
 					}
-					if strings.HasPrefix(call.name, "initiator") && strings.Contains(stack, "CACHE") && len(got["n2"])+len(got["n3"]) < 4 {
+					if strings.HasPrefix(call.name, "initiator") && strings.Contains(stack, "CACHE") &&
+						len(got["n2"])+len(got["n3"]) < 4 {
 						t.Errorf("%s: too few commands were planned: %q", call.name, got)
 					}
 				}

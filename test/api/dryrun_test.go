@@ -126,20 +126,26 @@ POST /v1/physical-storage/n1 {"provider_kind":"LVM","device_paths":["/dev/vdb"]}
 
 // skippedEndpoints lists the endpoints that cannot change anything in a cluster without DRBD or encryption
 // whose nodes are all online. The endpoints for remotes have their own test.
-const skippedEndpoints = "/nodes/ebs /drbd-proxy /toggle-disk /migrate-disk /evict /encryption-passphrase /remotes /schedules /internal/backups"
+const skippedEndpoints = "/nodes/ebs /drbd-proxy /toggle-disk /migrate-disk /evict /encryption-passphrase /remotes " +
+	"/schedules /internal/backups"
 
 // TestDryRunOfEveryMutatingCall checks that a dry run of every mutating endpoint returns a plan and changes
 // nothing.
 func TestDryRunOfEveryMutatingCall(t *testing.T) {
 	run(t, 3, func(e *env) {
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
-		for _, prepare := range []string{"/v1/resource-groups/grp/volume-groups {}", `/v1/resource-groups {"name":"empty"}`,
-			`/v1/storage-pool-definitions {"storage_pool_name":"unused"}`, `/v1/nodes {"name":"spare","type":"Auxiliary"}`,
-			`/v1/resource-definitions {"resource_definition":{"name":"copy"}}`, `/v1/controller/properties {"override_props":{"Aux/here":"1"}}`} {
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		for _, prepare := range []string{"/v1/resource-groups/grp/volume-groups {}",
+			`/v1/resource-groups {"name":"empty"}`,
+			`/v1/storage-pool-definitions {"storage_pool_name":"unused"}`,
+			`/v1/nodes {"name":"spare","type":"Auxiliary"}`,
+			`/v1/resource-definitions {"resource_definition":{"name":"copy"}}`,
+			`/v1/controller/properties {"override_props":{"Aux/here":"1"}}`} {
 			path, body, _ := strings.Cut(prepare, " ")
 			e.mustSend("POST", path, body)
 		}
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"kept","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"kept","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		e.takeSnapshot("kept", "s1", "n1", "n2")
 		e.mustSend("PUT", "/v1/nodes/spare/evacuate", "")
 		e.mustSend("PUT", "/v1/key-value-store/store", `{"override_props":{"k":"1"}}`)
@@ -161,13 +167,17 @@ func TestDryRunOfEveryMutatingCall(t *testing.T) {
 			}
 		}
 		for _, rt := range all.Routes() {
-			if rt.Write == nil || slices.ContainsFunc(strings.Fields(skippedEndpoints), func(p string) bool { return strings.Contains(rt.Path, p) }) {
+			if rt.Write == nil || slices.ContainsFunc(strings.Fields(skippedEndpoints), func(p string) bool {
+				return strings.Contains(rt.Path, p)
+			}) {
 				continue
 			}
 			if rt.Method != http.MethodPost && rt.Path == "/encryption/passphrase" {
 				continue // there is no passphrase to enter or change
 			}
-			if !slices.ContainsFunc(covered, func(a [2]string) bool { return a[0] == rt.Method && pathMatches("/v1"+rt.Path, a[1]) }) {
+			if !slices.ContainsFunc(covered, func(a [2]string) bool {
+				return a[0] == rt.Method && pathMatches("/v1"+rt.Path, a[1])
+			}) {
 				t.Errorf("%s %s is not covered by a dry run", rt.Method, rt.Path)
 			}
 		}
@@ -186,14 +196,18 @@ func pathMatches(template, path string) bool {
 // is clearly false.
 func TestDryRunParameterIsFailSafe(t *testing.T) {
 	run(t, 1, func(e *env) {
-		for _, q := range []string{"?dry_run=true", "?dry_run=True", "?dry_run=1", "?dry_run=yes", "?dry_run", "?dry_run=", "?dry_run=ture"} {
+		for _, q := range []string{"?dry_run=true", "?dry_run=True", "?dry_run=1", "?dry_run=yes", "?dry_run",
+			"?dry_run=", "?dry_run=ture"} {
 			rev := e.World().Rev
-			if decode[v1.Plan](e.mustSend("POST", "/v1/resource-definitions"+q, `{"resource_definition":{"name":"data"}}`)); e.World().Rev != rev {
+			if decode[v1.Plan](e.mustSend("POST", "/v1/resource-definitions"+q,
+				`{"resource_definition":{"name":"data"}}`)); e.World().Rev != rev {
 				t.Fatalf("%s was executed", q)
 			}
 		}
-		e.send("POST", "/v1/resource-definitions?dry_run=true", `{"resource_definition":{"name":"-"}}`).wantError(500, v1.FailInvalidResourceName)
-		e.send("POST", "/v1/resource-definitions?dry_run=false", `{"resource_definition":{"name":"data"}}`).wantStatus(http.StatusCreated)
+		e.send("POST", "/v1/resource-definitions?dry_run=true", `{"resource_definition":{"name":"-"}}`).
+			wantError(500, v1.FailInvalidResourceName)
+		e.send("POST", "/v1/resource-definitions?dry_run=false", `{"resource_definition":{"name":"data"}}`).
+			wantStatus(http.StatusCreated)
 	})
 }
 
@@ -213,10 +227,13 @@ func plannedCommands(p v1.Plan) map[string][]string {
 // TestPlansMatchExecution compares the planned commands with the commands that the real request runs.
 func TestPlansMatchExecution(t *testing.T) {
 	calls := []struct{ name, method, path, body string }{
-		{"spawn", "POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`},
-		{"spawn with two volumes", "POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"pair","volume_sizes":[65536,4096]}`},
+		{"spawn", "POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536]}`},
+		{"spawn with two volumes", "POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"pair","volume_sizes":[65536,4096]}`},
 		{"grow", "PUT", dataVolumePath, `{"size_kib":131072}`},
-		{"another volume", "POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":8192}}`},
+		{"another volume", "POST", "/v1/resource-definitions/data/volume-definitions",
+			`{"volume_definition":{"size_kib":8192}}`},
 		{"another replica", "POST", "/v1/resource-definitions/data/autoplace", `{"select_filter":{"place_count":3}}`},
 		{"delete a replica", "DELETE", "/v1/resource-definitions/data/resources/n2", ``},
 		{"delete a volume", "DELETE", "/v1/resource-definitions/data/volume-definitions/1", ``},
@@ -268,13 +285,15 @@ func compareCommands(e *env, call, node string, want []string) {
 // unreachable nodes.
 func TestPlanReportsConsequences(t *testing.T) {
 	run(t, 3, func(e *env) {
-		p := e.plan("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
+		p := e.plan("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536]}`)
 		startsEmpty := len(p.Redundancy) == 1 && p.Redundancy[0].Before == "0 diskful"
 		if !startsEmpty ||
 			p.Redundancy[0].After != "2 diskful (not replicated)" || p.Redundancy[0].Warning == "" {
 			t.Errorf("spawning: %+v", p.Redundancy)
 		}
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		p = e.plan("DELETE", "/v1/resource-definitions/data/resources/n1", "")
 		if len(p.Redundancy) != 1 || p.Redundancy[0].After != "1 diskful" ||
 			!strings.Contains(p.Redundancy[0].Warning, "would be destroyed") {
@@ -299,7 +318,8 @@ func TestPlanReportsConsequences(t *testing.T) {
 		}) {
 			t.Errorf("deleting the definition: changes = %+v", p.Changes)
 		}
-		if p = e.plan("PUT", dataVolumePath, `{"size_kib":131072}`); len(p.Redundancy) != 0 || !strings.Contains(p.Changes[0].Details, "131072") {
+		if p = e.plan("PUT", dataVolumePath, `{"size_kib":131072}`); len(p.Redundancy) != 0 ||
+			!strings.Contains(p.Changes[0].Details, "131072") {
 			t.Errorf("growing: %+v", p)
 		}
 		e.stopSatellite("n2")
@@ -316,7 +336,8 @@ func TestPlanReportsConsequences(t *testing.T) {
 func TestPlacementIsExplained(t *testing.T) {
 	run(t, 3, func(e *env) {
 		e.mustSend("PUT", "/v1/nodes/n2", `{"override_props":{"AutoplaceTarget":"false"}}`)
-		p := e.plan("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
+		p := e.plan("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536]}`)
 		chosen := 0
 		seen := map[string]bool{}
 		for _, v := range p.Placement {
@@ -332,7 +353,8 @@ func TestPlacementIsExplained(t *testing.T) {
 				t.Errorf("decision for n2 = %+v", v)
 			}
 		}
-		if pools := decode[[]v1.StoragePool](e.mustSend("GET", "/v1/view/storage-pools", "")); len(seen) != len(pools) || chosen != 2 {
+		if pools := decode[[]v1.StoragePool](e.mustSend("GET", "/v1/view/storage-pools",
+			"")); len(seen) != len(pools) || chosen != 2 {
 			t.Errorf("%d of %d pools were evaluated, %d chosen: %+v", len(seen), len(pools), chosen, p.Placement)
 		}
 		const three = `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":3}}`

@@ -50,8 +50,10 @@ func TestMasterPassphrase(t *testing.T) {
 			t.Errorf("entering the passphrase returned %+v", got)
 		}
 		expectStatus("unlocked")
-		for _, p := range []string{"/v1/controller/properties", "/v1/journal", "/v1/error-reports", "/v1/controller/config"} {
-			if body := string(e.mustSend("GET", p, "").body); strings.Contains(body, "hush") || strings.Contains(strings.ToLower(body), "masterkey") {
+		for _, p := range []string{"/v1/controller/properties", "/v1/journal", "/v1/error-reports",
+			"/v1/controller/config"} {
+			if body := string(e.mustSend("GET", p, "").body); strings.Contains(body, "hush") ||
+				strings.Contains(strings.ToLower(body), "masterkey") {
 				t.Errorf("%s exposes a secret: %s", p, body)
 			}
 		}
@@ -67,7 +69,8 @@ func TestEncryptedNeedsMasterPassphrase(t *testing.T) {
 		for _, body := range []string{`{"volume_definition":{"size_kib":65536},"passphrase":"hush"}`,
 			`{"volume_definition":{"size_kib":65536,"flags":["ENCRYPTED"]}}`,
 			`{"volume_definition":{"size_kib":65536,"props":{"Encryption/Passphrase":"hush"}}}`} {
-			if r := e.send("POST", vd, body); r.first().RetCode.Number() != v1.FailNotFoundCryptKey.Number() || strings.Contains(string(r.body), "hush") {
+			if r := e.send("POST", vd, body); r.first().RetCode.Number() != v1.FailNotFoundCryptKey.Number() ||
+				strings.Contains(string(r.body), "hush") {
 				t.Errorf("%s returned %d %s", r.request, r.status, r.body)
 			}
 		}
@@ -76,14 +79,17 @@ func TestEncryptedNeedsMasterPassphrase(t *testing.T) {
 		if body := string(e.mustSend("GET", vd, "").body); strings.Contains(body, "Passphrase") {
 			t.Errorf("the passphrase is exposed: %s", body)
 		}
-		if r := e.send("PUT", vd+"/0", `{"override_props":{"Encryption/Passphrase":"hush"}}`); r.first().RetCode.Number() != v1.FailInvalidProp.Number() {
+		if r := e.send("PUT", vd+"/0", `{"override_props":{"Encryption/Passphrase":"hush"}}`); r.first().
+			RetCode.Number() != v1.FailInvalidProp.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}
-		if r := e.send("PUT", vd+"/0/encryption-passphrase", `{"new_passphrase":"hush"}`); r.first().RetCode.Number() != v1.FailInvalidLayerStack.Number() {
+		if r := e.send("PUT", vd+"/0/encryption-passphrase", `{"new_passphrase":"hush"}`); r.first().
+			RetCode.Number() != v1.FailInvalidLayerStack.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}
 		// A volume with a passphrase is never created unencrypted.
-		r := e.send("POST", "/v1/resource-definitions/rr/resources", `[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}},"layer_list":["STORAGE"]}]`)
+		r := e.send("POST", "/v1/resource-definitions/rr/resources",
+			`[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}},"layer_list":["STORAGE"]}]`)
 		if r.first().RetCode.Number() != v1.FailInvalidLayerStack.Number() {
 			t.Errorf("%s returned %s", r.request, r.body)
 		}

@@ -30,7 +30,9 @@ func spawnOnAllNodes(e *env) response {
 func (e *env) stopSatellite(node string) {
 	e.t.Helper()
 	e.Node(node).Stop()
-	if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool { return n.ConnectionStatus == "OFFLINE" && n.ConnectionReason != "" }); err != nil {
+	if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool {
+		return n.ConnectionStatus == "OFFLINE" && n.ConnectionReason != ""
+	}); err != nil {
 		e.t.Fatal(err)
 	}
 }
@@ -38,7 +40,9 @@ func (e *env) stopSatellite(node string) {
 func (e *env) startSatellite(node string) {
 	e.t.Helper()
 	e.Node(node).Start(slog.New(slog.DiscardHandler))
-	if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool { return n.ConnectionStatus == "ONLINE" }); err != nil {
+	if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool {
+		return n.ConnectionStatus == "ONLINE"
+	}); err != nil {
 		e.t.Fatal(err)
 	}
 }
@@ -84,7 +88,9 @@ func TestOfflineSatellite(t *testing.T) {
 			}
 		}
 		e.startSatellite("n2")
-		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool { return *v.UsableSizeKiB == 131072 }); err != nil {
+		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool {
+			return *v.UsableSizeKiB == 131072
+		}); err != nil {
 			t.Error(err)
 		}
 		e.stopSatellite("n2")
@@ -93,9 +99,12 @@ func TestOfflineSatellite(t *testing.T) {
 		if left := e.replicas("data"); len(left) != 1 || len(rd.Flags) != 1 || rd.Flags[0] != "DELETE" {
 			t.Errorf("while n2 is offline: replicas %+v, definition %+v", left, rd)
 		}
-		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`).wantError(500, v1.FailExistsResourceDefinition, "data", "deleted")
+		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`).
+			wantError(500, v1.FailExistsResourceDefinition, "data", "deleted")
 		e.startSatellite("n2")
-		if _, err := await(e, "/v1/resource-definitions", func(all []v1.ResourceDefinition) bool { return len(all) == 0 }); err != nil {
+		if _, err := await(e, "/v1/resource-definitions", func(all []v1.ResourceDefinition) bool {
+			return len(all) == 0
+		}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -105,18 +114,25 @@ func TestOfflineSatellite(t *testing.T) {
 // returns.
 func TestCreatingOnAnOfflineSatellite(t *testing.T) {
 	run(t, 2, func(e *env) {
-		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data","resource_group_name":"grp"}}`)
-		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`)
+		e.mustSend("POST", "/v1/resource-definitions",
+			`{"resource_definition":{"name":"data","resource_group_name":"grp"}}`)
+		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions",
+			`{"volume_definition":{"size_kib":65536}}`)
 		e.stopSatellite("n2")
-		e.send("POST", "/v1/resource-definitions/data/autoplace", `{}`).wantError(500, v1.FailNotEnoughNodes, "n2", "OFFLINE")
+		e.send("POST", "/v1/resource-definitions/data/autoplace", `{}`).
+			wantError(500, v1.FailNotEnoughNodes, "n2", "OFFLINE")
 		e.Node("n2").Machine.MakeDir("/late")
 		wantOfflineWarning(e.mustSend("POST", "/v1/nodes/n2/storage-pools",
-			`{"storage_pool_name":"late","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/late"}}`), "n2")
-		wantOfflineWarning(e.mustSend("POST", "/v1/resource-definitions/data/resources/n2", `{"resource":{"props":{"StorPoolName":"late"}}}`), "n2")
+			`{"storage_pool_name":"late","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/late"}}`),
+			"n2")
+		wantOfflineWarning(e.mustSend("POST", "/v1/resource-definitions/data/resources/n2",
+			`{"resource":{"props":{"StorPoolName":"late"}}}`), "n2")
 		e.send("GET", "/v1/physical-storage/n2", "").wantError(500, v1.FailNotConnected, "n2")
 		e.send("GET", "/v1/nodes/n2/config", "").wantError(500, v1.FailNotConnected, "n2")
 		e.startSatellite("n2")
-		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool { return v.DevicePath != "" }); err != nil {
+		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool {
+			return v.DevicePath != ""
+		}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -141,7 +157,8 @@ func TestOneNodeFails(t *testing.T) {
 		r := spawnOnAllNodes(e).wantStatus(http.StatusInternalServerError)
 		rc := entryFor(r, "n2")
 		failedOnN2 := rc.RetCode.IsError() && strings.Contains(rc.Message, "n2")
-		if !failedOnN2 || !strings.Contains(rc.Cause+rc.Details, "simulated loop device failure") || rc.Correction == "" {
+		if !failedOnN2 || !strings.Contains(rc.Cause+rc.Details, "simulated loop device failure") ||
+			rc.Correction == "" {
 			t.Errorf("entry for the failing node = %+v", rc)
 		}
 		for _, node := range []string{"n1", "n3"} {
@@ -156,11 +173,14 @@ func TestOneNodeFails(t *testing.T) {
 		if len(broken.Reports) == 0 || broken.Reports[0].Correction == "" {
 			t.Errorf("the volume does not report its error: %+v", broken)
 		}
-		if s := decode[v1.ResourceDefinitionSyncStatus](e.mustSend("GET", "/v1/resource-definitions/data/sync-status", "")); s.SyncedOnAll {
+		if s := decode[v1.ResourceDefinitionSyncStatus](e.mustSend("GET", "/v1/resource-definitions/data/sync-status",
+			"")); s.SyncedOnAll {
 			t.Error("a failed replica counts as synced")
 		}
 		e.Node("n2").Machine.SetFaults(nil)
-		v, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool { return v.DevicePath != "" })
+		v, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool {
+			return v.DevicePath != ""
+		})
 		if err != nil || len(v.Reports) != 0 {
 			t.Errorf("the node did not recover: %+v %v", v, err)
 		}
@@ -184,7 +204,9 @@ func TestFullFileSystem(t *testing.T) {
 			t.Errorf("entry for the full node = %+v", rc)
 		}
 		e.Node("n2").Machine.SetFaults(nil)
-		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool { return v.DevicePath != "" }); err != nil {
+		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool {
+			return v.DevicePath != ""
+		}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -197,20 +219,30 @@ func TestFullPool(t *testing.T) {
 		for _, n := range []string{"n1", "n2"} {
 			e.Node(n).Machine.MakeDir("/thick")
 			e.Node(n).Machine.MountFS("/thick", simhost.FileSystem{Type: "xfs", CapacityBytes: gib * 1024})
-			e.mustSend("POST", "/v1/nodes/"+n+"/storage-pools", `{"storage_pool_name":"thick","provider_kind":"FILE","props":{"StorDriver/StorPoolName":"/thick"}}`)
+			e.mustSend("POST", "/v1/nodes/"+n+"/storage-pools",
+				`{"storage_pool_name":"thick","provider_kind":"FILE","props":{"StorDriver/StorPoolName":"/thick"}}`)
 		}
-		e.mustSend("POST", "/v1/resource-groups", `{"name":"fat","select_filter":{"place_count":2,"layer_stack":["STORAGE"],"storage_pool_list":["thick"]}}`)
-		e.mustSend("POST", "/v1/resource-groups/fat/spawn", `{"resource_definition_name":"first","volume_sizes":[786432]}`)
+		e.mustSend("POST", "/v1/resource-groups",
+			`{"name":"fat","select_filter":{"place_count":2,"layer_stack":["STORAGE"],"storage_pool_list":["thick"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/fat/spawn",
+			`{"resource_definition_name":"first","volume_sizes":[786432]}`)
 		synctest.Wait()
 		expectRejected(e, []badInput{
-			{"spawn", "POST", "/v1/resource-groups/fat/spawn", `{"resource_definition_name":"second","volume_sizes":[524288]}`, 500, v1.FailNotEnoughNodes, []string{"second", "thick", "n1", "n2"}},
-			{"grow", "PUT", "/v1/resource-definitions/first/volume-definitions/0", `{"size_kib":1572864}`, 500, v1.FailNotEnoughFreeSpace, []string{"thick", "n1", "KiB"}},
-			{"another volume", "POST", "/v1/resource-definitions/first/volume-definitions", `{"volume_definition":{"size_kib":524288}}`, 500, v1.FailNotEnoughFreeSpace, []string{"thick", "n1"}},
+			{
+				"spawn", "POST", "/v1/resource-groups/fat/spawn",
+				`{"resource_definition_name":"second","volume_sizes":[524288]}`, 500, v1.FailNotEnoughNodes,
+				[]string{"second", "thick", "n1", "n2"},
+			},
+			{"grow", "PUT", "/v1/resource-definitions/first/volume-definitions/0", `{"size_kib":1572864}`, 500,
+				v1.FailNotEnoughFreeSpace, []string{"thick", "n1", "KiB"}},
+			{"another volume", "POST", "/v1/resource-definitions/first/volume-definitions",
+				`{"volume_definition":{"size_kib":524288}}`, 500, v1.FailNotEnoughFreeSpace, []string{"thick", "n1"}},
 		})
 		if all := decode[[]v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions", "")); len(all) != 1 {
 			t.Errorf("a rejected spawn left %+v", all)
 		}
-		e.mustSend("POST", "/v1/resource-groups/fat/spawn", `{"resource_definition_name":"second","volume_sizes":[65536]}`)
+		e.mustSend("POST", "/v1/resource-groups/fat/spawn",
+			`{"resource_definition_name":"second","volume_sizes":[65536]}`)
 	})
 }
 
@@ -218,7 +250,8 @@ func TestFullPool(t *testing.T) {
 // problem, and is not used.
 func TestPoolWithoutItsDirectory(t *testing.T) {
 	run(t, 2, func(e *env) {
-		r := e.mustSend("POST", "/v1/nodes/n1/storage-pools", `{"storage_pool_name":"nodir","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/nodir"}}`)
+		r := e.mustSend("POST", "/v1/nodes/n1/storage-pools",
+			`{"storage_pool_name":"nodir","provider_kind":"FILE_THIN","props":{"StorDriver/StorPoolName":"/nodir"}}`)
 		rc := r.rcs()[1]
 		if !rc.RetCode.IsWarning() || !strings.Contains(rc.Message, "/nodir") || !isActionable(rc) {
 			t.Errorf("creating the pool returned %+v", rc)
@@ -227,12 +260,22 @@ func TestPoolWithoutItsDirectory(t *testing.T) {
 		if len(p.Reports) != 1 || !strings.Contains(p.Reports[0].Message, "/nodir") || p.FreeCapacity != nil {
 			t.Errorf("pool = %+v", p)
 		}
-		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data","resource_group_name":"grp"}}`)
-		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`)
+		e.mustSend("POST", "/v1/resource-definitions",
+			`{"resource_definition":{"name":"data","resource_group_name":"grp"}}`)
+		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions",
+			`{"volume_definition":{"size_kib":65536}}`)
 		synctest.Wait()
 		expectRejected(e, []badInput{
-			{"explicit placement", "POST", "/v1/resource-definitions/data/resources/n1", `{"resource":{"props":{"StorPoolName":"nodir"}}}`, 500, v1.FailStoragePoolConfigurationError, []string{"nodir", "n1", "missing"}},
-			{"placed", "POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"other","volume_sizes":[65536],"select_filter":{"place_count":1,"storage_pool_list":["nodir"]}}`, 500, v1.FailNotEnoughNodes, []string{"nodir", "n1"}},
+			{
+				"explicit placement", "POST", "/v1/resource-definitions/data/resources/n1",
+				`{"resource":{"props":{"StorPoolName":"nodir"}}}`, 500, v1.FailStoragePoolConfigurationError,
+				[]string{"nodir", "n1", "missing"},
+			},
+			{
+				"placed", "POST", "/v1/resource-groups/grp/spawn",
+				`{"resource_definition_name":"other","volume_sizes":[65536],"select_filter":{"place_count":1,` +
+					`"storage_pool_list":["nodir"]}}`, 500, v1.FailNotEnoughNodes, []string{"nodir", "n1"},
+			},
 		})
 		e.mustSend("DELETE", "/v1/nodes/n1/storage-pools/nodir", "")
 	})
@@ -253,10 +296,13 @@ func TestDevicesInUse(t *testing.T) {
 		}
 		synctest.Wait()
 		expectRejected(e, []badInput{
-			{"replica", "DELETE", "/v1/resource-definitions/data/resources/n1", ``, 500, v1.FailInUse, []string{"data", "n1", "open"}},
-			{"definition", "DELETE", "/v1/resource-definitions/data", ``, 500, v1.FailInUse, []string{"data", "n1", "open"}},
+			{"replica", "DELETE", "/v1/resource-definitions/data/resources/n1", ``, 500, v1.FailInUse,
+				[]string{"data", "n1", "open"}},
+			{"definition", "DELETE", "/v1/resource-definitions/data", ``, 500, v1.FailInUse,
+				[]string{"data", "n1", "open"}},
 			{"volume", "DELETE", dataVolumePath, ``, 500, v1.FailInUse, []string{"data", "n1", "open"}},
-			{"deactivation", "POST", "/v1/resource-definitions/data/resources/n1/deactivate", ``, 500, v1.FailInUse, []string{"data", "n1", "open"}},
+			{"deactivation", "POST", "/v1/resource-definitions/data/resources/n1/deactivate", ``, 500, v1.FailInUse,
+				[]string{"data", "n1", "open"}},
 		})
 		if err := m.Release(device); err != nil {
 			t.Fatal(err)
@@ -284,7 +330,9 @@ func TestDeviceOpenedUnnoticed(t *testing.T) {
 		if err := m.Release(device); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := await(e, "/v1/resource-definitions", func(all []v1.ResourceDefinition) bool { return len(all) == 0 }); err != nil {
+		if _, err := await(e, "/v1/resource-definitions", func(all []v1.ResourceDefinition) bool {
+			return len(all) == 0
+		}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -317,7 +365,8 @@ func TestHangingSatellite(t *testing.T) {
 		hangs.Store(true)
 		start := time.Now()
 		r := e.send("POST", "/v1/resource-groups/grp/spawn?wait=3s",
-			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":3}}`).wantStatus(http.StatusCreated)
+			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":3}}`).
+			wantStatus(http.StatusCreated)
 		if elapsed := time.Since(start); elapsed < 3*time.Second || elapsed > 4*time.Second {
 			t.Errorf("the request took %s", elapsed)
 		}
@@ -332,13 +381,16 @@ func TestHangingSatellite(t *testing.T) {
 			}
 		}
 		start = time.Now()
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"other","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n3"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"other","volume_sizes":[65536],`+
+				`"select_filter":{"node_name_list":["n1","n3"]}}`)
 		if elapsed := time.Since(start); elapsed > time.Second {
 			t.Errorf("a resource on other nodes took %s", elapsed)
 		}
 		start = time.Now()
 		for attempt := range 2 {
-			r = e.mustSend("PUT", "/v1/resource-definitions/data/volume-definitions/0?wait=false", `{"size_kib":131072}`)
+			r = e.mustSend("PUT", "/v1/resource-definitions/data/volume-definitions/0?wait=false",
+				`{"size_kib":131072}`)
 			if rc, ok := r.entry(v1.WarnVolumeDefinitionResizeSameSize); attempt > 0 && !ok {
 				t.Errorf("the repeated resize returned %+v: %s", rc, r.body)
 			}
@@ -348,7 +400,9 @@ func TestHangingSatellite(t *testing.T) {
 		}
 		hangs.Store(false)
 		close(release)
-		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool { return v.DevicePath != "" && *v.UsableSizeKiB == 131072 }); err != nil {
+		if _, err := await(e, "/v1/resource-definitions/data/resources/n2/volumes/0", func(v v1.Volume) bool {
+			return v.DevicePath != "" && *v.UsableSizeKiB == 131072
+		}); err != nil {
 			t.Error(err)
 		}
 	}, func(e *env) {
@@ -403,7 +457,9 @@ func TestClientDisconnects(t *testing.T) {
 		hangs.Store(false)
 		close(release)
 		for _, node := range []string{"n1", "n2"} {
-			if _, err := await(e, "/v1/resource-definitions/data/resources/"+node+"/volumes/0", func(v v1.Volume) bool { return v.DevicePath != "" }); err != nil {
+			if _, err := await(e, "/v1/resource-definitions/data/resources/"+node+"/volumes/0", func(v v1.Volume) bool {
+				return v.DevicePath != ""
+			}); err != nil {
 				t.Error(err)
 			}
 		}

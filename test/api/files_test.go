@@ -40,11 +40,13 @@ func TestFilesFollowTheirResource(t *testing.T) {
 		for i := range 3 {
 			e.Node(nodeName(i)).Machine.MakeDir("/etc/app.d")
 		}
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		expectContents := func(n1, n2, n3 string) {
 			t.Helper()
 			time.Sleep(time.Second) // simulated time
-			if got := [3]string{e.content("n1", hostPath), e.content("n2", hostPath), e.content("n3", hostPath)}; got != [3]string{n1, n2, n3} {
+			if got := [3]string{e.content("n1", hostPath), e.content("n2", hostPath),
+				e.content("n3", hostPath)}; got != [3]string{n1, n2, n3} {
 				t.Errorf("file contents on the nodes = %q", got)
 			}
 		}
@@ -52,23 +54,27 @@ func TestFilesFollowTheirResource(t *testing.T) {
 		expectContents("-", "-", "-")
 		e.mustSend("POST", deployPath, "")
 		expectContents("one", "one", "-")
-		if got := decode[v1.ExternalFile](e.mustSend("GET", filePath, "")); got.Path != hostPath || got.Content != "b25l" || len(got.AltSuffixes) != 1 {
+		if got := decode[v1.ExternalFile](e.mustSend("GET", filePath, "")); got.Path != hostPath ||
+			got.Content != "b25l" || len(got.AltSuffixes) != 1 {
 			t.Errorf("file = %+v", got)
 		}
 		if got := decode[[]v1.ExternalFile](e.mustSend("GET", "/v1/files", "")); len(got) != 1 || got[0].Content != "" {
 			t.Errorf("file list = %+v", got)
 		}
-		if got := decode[[]v1.ExternalFile](e.mustSend("GET", "/v1/files?content=true&limit=0&offset=0", "")); len(got) != 1 || got[0].Content != "b25l" {
+		if got := decode[[]v1.ExternalFile](e.mustSend("GET", "/v1/files?content=true&limit=0&offset=0",
+			"")); len(got) != 1 || got[0].Content != "b25l" {
 			t.Errorf("file list with contents = %+v", got)
 		}
 		e.mustSend("PUT", filePath, fileBody("two"))
 		expectContents("two", "two", "-")
-		if got := decode[v1.ExtFileStatusResult](e.mustSend("GET", filePath+"/status/n1", "")); got.ActualPath != hostPath || !got.ContentMatch {
+		if got := decode[v1.ExtFileStatusResult](e.mustSend("GET", filePath+"/status/n1",
+			"")); got.ActualPath != hostPath || !got.ContentMatch {
 			t.Errorf("file status on n1 = %+v", got)
 		}
 
 		// A new replica gets the file too, and a file that was disabled by renaming stays disabled.
-		e.mustSend("POST", "/v1/resource-definitions/data/resources/n3", `{"resource":{"props":{"StorPoolName":"pool"}}}`)
+		e.mustSend("POST", "/v1/resource-definitions/data/resources/n3",
+			`{"resource":{"props":{"StorPoolName":"pool"}}}`)
 		expectContents("two", "two", "two")
 		m := e.Node("n1").Machine
 		if err := m.WriteFile(t.Context(), hostio.File{Path: hostPath + ".disabled", Data: []byte("two")}); err != nil {
@@ -102,20 +108,28 @@ func TestForeignFilesAreNotTouched(t *testing.T) {
 		m := e.Node("n1").Machine
 		m.MakeDir("/etc/app.d")
 		m.MakeDir("/etc/cron.d")
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":1}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"place_count":1}}`)
 		if err := m.WriteFile(t.Context(), hostio.File{Path: hostPath, Data: []byte("local")}); err != nil {
 			t.Fatal(err)
 		}
 		e.mustSend("PUT", filePath, fileBody("cluster's"))
-		if rc, ok := e.mustSend("POST", deployPath, "").entry(v1.WarnInvalidConfig); !ok || rc.Cause == "" || e.content("n1", hostPath) != "local" {
+		if rc, ok := e.mustSend("POST", deployPath, "").entry(v1.WarnInvalidConfig); !ok || rc.Cause == "" ||
+			e.content("n1", hostPath) != "local" {
 			t.Errorf("%+v; the file has %q", rc, e.content("n1", hostPath))
 		}
 		e.mustSend("PUT", "/v1/files/%2Fetc%2Fcron.d%2Fx", fileBody("* * * * * root evil"))
-		if rc, ok := e.mustSend("POST", "/v1/resource-definitions/data/files/%2Fetc%2Fcron.d%2Fx", "").entry(v1.WarnInvalidConfig); !ok || e.content("n1", "/etc/cron.d/x") != "-" {
+		if rc, ok := e.mustSend("POST", "/v1/resource-definitions/data/files/%2Fetc%2Fcron.d%2Fx",
+			"").entry(v1.WarnInvalidConfig); !ok || e.content("n1", "/etc/cron.d/x") != "-" {
 			t.Errorf("%+v", rc)
 		}
-		for path, allowed := range map[string]bool{hostPath: true, "/etc/cron.d/x": false, "/etc/app.d/deeper/x": false} {
-			if got := decode[v1.ExtFileCheckResult](e.mustSend("GET", "/v1/files/"+url.PathEscape(path)+"/check/n1", "")); got.Allowed != allowed {
+		for path, allowed := range map[string]bool{
+			hostPath:              true,
+			"/etc/cron.d/x":       false,
+			"/etc/app.d/deeper/x": false,
+		} {
+			if got := decode[v1.ExtFileCheckResult](e.mustSend("GET", "/v1/files/"+url.PathEscape(path)+"/check/n1",
+				"")); got.Allowed != allowed {
 				t.Errorf("%s: allowed %v", path, got.Allowed)
 			}
 		}
@@ -139,9 +153,12 @@ func TestBadFiles(t *testing.T) {
 	run(t, 1, func(e *env) {
 		e.send("PUT", filePath, `{}`).wantError(500, v1.FailInvalidExternalFile, "content")
 		e.send("PUT", filePath, `{"content":"%%"}`).wantError(500, v1.FailInvalidExternalFile, "base64")
-		e.send("PUT", filePath, `{"content":"b25l","alt_suffixes":["/../x"]}`).wantError(500, v1.FailInvalidExternalFile, "alt_suffixes")
-		e.send("PUT", "/v1/files/%2Fetc%2F..%2Fshadow", fileBody("x")).wantError(500, v1.FailInvalidExternalFileName, "..")
-		e.send("POST", "/v1/resource-definitions/nope/files/%2Fx", "").wantError(404, v1.FailNotFoundResourceDefinition, "nope")
+		e.send("PUT", filePath, `{"content":"b25l","alt_suffixes":["/../x"]}`).
+			wantError(500, v1.FailInvalidExternalFile, "alt_suffixes")
+		e.send("PUT", "/v1/files/%2Fetc%2F..%2Fshadow",
+			fileBody("x")).wantError(500, v1.FailInvalidExternalFileName, "..")
+		e.send("POST", "/v1/resource-definitions/nope/files/%2Fx",
+			"").wantError(404, v1.FailNotFoundResourceDefinition, "nope")
 		e.mustSend("DELETE", filePath, "").wantFirst(200, v1.WarnNotFound|v1.MaskExternalFiles|v1.MaskDelete)
 	}, withExtFileDirs)
 }

@@ -79,7 +79,8 @@ func TestVolumeDefinitionsOnlyOnRequest(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
 		for value, want := range map[string]int{"true": 1, "True": 1, "1": 1, "false": 0, "False": 0, "": 0} {
-			rds := decode[[]v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions?with_volume_definitions="+value, ""))
+			rds := decode[[]v1.ResourceDefinition](e.mustSend("GET",
+				"/v1/resource-definitions?with_volume_definitions="+value, ""))
 			if got := len(rds[0].VolumeDefinitions); got != want {
 				t.Errorf("with_volume_definitions=%q returned %d volume definitions, want %d", value, got, want)
 			}
@@ -130,11 +131,13 @@ func TestMissingObjectsReturn404(t *testing.T) {
 func TestNamesAreCaseInsensitive(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("DaTa", 64*mib)
-		if rd := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/dATA", "")); rd.Name != "DaTa" {
+		if rd := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/dATA",
+			"")); rd.Name != "DaTa" {
 			t.Errorf("definition name = %q", rd.Name)
 		}
 		e.mustSend("GET", "/v1/resource-definitions/data/resources/N1/volumes/0", "")
-		e.mustSend("POST", "/v1/resource-definitions/DATA/volume-definitions", `{"volume_definition":{"size_kib":8192}}`).wantStatus(http.StatusOK)
+		e.mustSend("POST", "/v1/resource-definitions/DATA/volume-definitions",
+			`{"volume_definition":{"size_kib":8192}}`).wantStatus(http.StatusOK)
 		for node, r := range e.replicas("data") {
 			if r.Name != "DaTa" || len(r.Volumes) != 2 || r.Volumes[1].DevicePath == "" {
 				t.Errorf("replica on %s = %+v", node, r)
@@ -144,7 +147,8 @@ func TestNamesAreCaseInsensitive(t *testing.T) {
 		if left := e.replicas("data"); len(left) != 1 {
 			t.Errorf("%d replicas remain, want 1", len(left))
 		}
-		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"DATA"}}`).wantError(500, v1.FailExistsResourceDefinition, "DaTa")
+		e.send("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"DATA"}}`).
+			wantError(500, v1.FailExistsResourceDefinition, "DaTa")
 	})
 }
 
@@ -164,8 +168,10 @@ func TestGzipOnlyForLargeResponses(t *testing.T) {
 		if err != nil || !json.Valid(plain) || len(plain) < 1000 {
 			t.Errorf("decompressed response = %q: %v", plain, err)
 		}
-		for _, r := range []response{e.send("GET", "/v1/nodes", ""), e.send("GET", "/v1/controller/version", "", "Accept-Encoding", "gzip"),
-			e.send("GET", "/v1/nodes/nosuch", "", "Accept-Encoding", "gzip"), e.send("GET", "/health", "", "Accept-Encoding", "gzip")} {
+		for _, r := range []response{e.send("GET", "/v1/nodes", ""),
+			e.send("GET", "/v1/controller/version", "", "Accept-Encoding", "gzip"),
+			e.send("GET", "/v1/nodes/nosuch", "", "Accept-Encoding", "gzip"),
+			e.send("GET", "/health", "", "Accept-Encoding", "gzip")} {
 			if r.header.Get("Content-Encoding") != "" {
 				t.Errorf("%s is compressed", r.request)
 			}
@@ -177,7 +183,8 @@ func TestGzipOnlyForLargeResponses(t *testing.T) {
 // TestResponseHeaders checks that no response allows cross-origin reads, has an ETag or is a redirect.
 func TestResponseHeaders(t *testing.T) {
 	run(t, 1, func(e *env) {
-		for _, path := range []string{"/health", "/v1/controller/version", "/v1/nodes", "/v1/nodes/nosuch", "/v1/nosuch", "/v1/sos-report"} {
+		for _, path := range []string{"/health", "/v1/controller/version", "/v1/nodes", "/v1/nodes/nosuch",
+			"/v1/nosuch", "/v1/sos-report"} {
 			r := e.send("GET", path, "", "If-None-Match", `"x"`)
 			if got := r.header.Get("Access-Control-Allow-Origin"); got != "" {
 				t.Errorf("%s allows cross-origin reads from %q", path, got)
@@ -191,7 +198,8 @@ func TestResponseHeaders(t *testing.T) {
 		}
 		e.send("OPTIONS", "/v1/nodes", "").wantStatus(http.StatusNoContent)
 		e.send("GET", "/health", "").wantStatus(http.StatusOK)
-		if v := decode[v1.ControllerVersion](e.mustSend("GET", "/v1/controller/version/", "")); v.RestAPIVersion != "1.28.0" {
+		if v := decode[v1.ControllerVersion](e.mustSend("GET", "/v1/controller/version/",
+			"")); v.RestAPIVersion != "1.28.0" {
 			t.Errorf("API version = %q", v.RestAPIVersion)
 		}
 	})
@@ -204,18 +212,35 @@ func TestBodiesAsClientsSendThem(t *testing.T) {
 		name, method, path, body string
 		status                   int
 	}{
-		{"place count as a string", "POST", "/v1/resource-groups", `{"name":"rg1","select_filter":{"place_count":"2","layer_stack":["storage"]}}`, 201},
-		{"zero values", "POST", "/v1/resource-groups", `{"name":"rg3","description":"","props":{},"select_filter":{}}`, 201},
-		{"nulls", "POST", "/v1/resource-groups", `{"name":"rg4","select_filter":{"diskless_on_remaining":null,"storage_pool_list":null,"place_count":null}}`, 201},
+		{"place count as a string", "POST", "/v1/resource-groups",
+			`{"name":"rg1","select_filter":{"place_count":"2","layer_stack":["storage"]}}`, 201},
+		{"zero values", "POST", "/v1/resource-groups", `{"name":"rg3","description":"","props":{},"select_filter":{}}`,
+			201},
+		{
+			"nulls", "POST", "/v1/resource-groups",
+			`{"name":"rg4","select_filter":{"diskless_on_remaining":null,"storage_pool_list":null,"place_count":null}}`,
+			201,
+		},
 		{"modify with an empty object", "PUT", "/v1/resource-groups/rg1", `{}`, 200},
 		{"modify without a body", "PUT", "/v1/resource-groups/rg1", ``, 200},
 		{"modify with null", "PUT", "/v1/resource-groups/rg1", `null`, 200},
 		{"clear the place count", "PUT", "/v1/resource-groups/rg1", `{"select_filter":{"place_count":"0"}}`, 200},
-		{"spawn with numbers as strings", "POST", "/v1/resource-groups/rg1/spawn", `{"resource_definition_name":"r1","volume_sizes":[65536],"select_filter":{"place_count":"1"},"peer_slots":"7"}`, 201},
-		{"lower-case layers", "POST", "/v1/resource-definitions", `{"drbd_peer_slots":null,"resource_definition":{"name":"r2","layer_data":[{"type":"storage"}]}}`, 201},
-		{"zero layer object", "POST", "/v1/resource-definitions/r2/resources/n1", `{"resource":{"name":"r2","node_name":"n1","props":{"StorPoolName":"pool"},"layer_object":{"type":"","drbd":{},"storage":{}},"flags":[]}}`, 201},
-		{"a list of resources", "POST", "/v1/resource-definitions/r2/resources", `[{"resource":{"node_name":"n2","props":{"StorPoolName":"pool"}},"layer_list":["storage"]}]`, 201},
-		{"empty flags", "POST", "/v1/resource-definitions/r2/volume-definitions", `{"volume_definition":{"volume_number":0,"size_kib":65536,"flags":[],"props":{}}}`, 200},
+		{
+			"spawn with numbers as strings", "POST", "/v1/resource-groups/rg1/spawn",
+			`{"resource_definition_name":"r1","volume_sizes":[65536],"select_filter":{"place_count":"1"},` +
+				`"peer_slots":"7"}`, 201,
+		},
+		{"lower-case layers", "POST", "/v1/resource-definitions",
+			`{"drbd_peer_slots":null,"resource_definition":{"name":"r2","layer_data":[{"type":"storage"}]}}`, 201},
+		{
+			"zero layer object", "POST", "/v1/resource-definitions/r2/resources/n1",
+			`{"resource":{"name":"r2","node_name":"n1","props":{"StorPoolName":"pool"},"layer_object":{"type":"",` +
+				`"drbd":{},"storage":{}},"flags":[]}}`, 201,
+		},
+		{"a list of resources", "POST", "/v1/resource-definitions/r2/resources",
+			`[{"resource":{"node_name":"n2","props":{"StorPoolName":"pool"}},"layer_list":["storage"]}]`, 201},
+		{"empty flags", "POST", "/v1/resource-definitions/r2/volume-definitions",
+			`{"volume_definition":{"volume_number":0,"size_kib":65536,"flags":[],"props":{}}}`, 200},
 		{"modify with empty flags", "PUT", "/v1/resource-definitions/r2/volume-definitions/0", `{"flags":[]}`, 200},
 		{"volume group with an empty object", "POST", "/v1/resource-groups/rg1/volume-groups", `{}`, 201},
 		{"autoplace with an empty object", "POST", "/v1/resource-definitions/r1/autoplace", `{}`, 201},
@@ -224,10 +249,14 @@ func TestBodiesAsClientsSendThem(t *testing.T) {
 		{"adjust all without a body", "POST", "/v1/resource-groups/adjustall", ``, 200},
 		{"make available without a body", "POST", "/v1/resource-definitions/r1/resources/n1/make-available", ``, 200},
 		{"query sizes without a body", "POST", "/v1/resource-groups/rg1/query-size-info", ``, 200},
-		{"query sizes of all nodes", "POST", "/v1/resource-groups/rg3/query-size-info", `{"select_filter":{"place_count":"-1","layer_stack":["storage"]}}`, 200},
-		{"query all sizes", "POST", "/v1/queries/resource-groups/query-all-size-info", `{"ignore_cache_older_than_sec":60}`, 200},
-		{"OPTIONS with a body", "OPTIONS", "/v1/query-max-volume-size", `{"place_count":"2","layer_stack":["storage"]}`, 200},
-		{"device pool name null", "POST", "/v1/physical-storage/n1?dry_run=true", `{"provider_kind":"lvm","device_paths":["/dev/vdb"],"pool_name":null}`, 0},
+		{"query sizes of all nodes", "POST", "/v1/resource-groups/rg3/query-size-info",
+			`{"select_filter":{"place_count":"-1","layer_stack":["storage"]}}`, 200},
+		{"query all sizes", "POST", "/v1/queries/resource-groups/query-all-size-info",
+			`{"ignore_cache_older_than_sec":60}`, 200},
+		{"OPTIONS with a body", "OPTIONS", "/v1/query-max-volume-size",
+			`{"place_count":"2","layer_stack":["storage"]}`, 200},
+		{"device pool name null", "POST", "/v1/physical-storage/n1?dry_run=true",
+			`{"provider_kind":"lvm","device_paths":["/dev/vdb"],"pool_name":null}`, 0},
 		{"evacuate without a body", "PUT", "/v1/nodes/n2/evacuate", ``, 200},
 		{"restore with an empty object", "PUT", "/v1/nodes/n2/restore", `{}`, 200},
 		{"delete with a boolean", "DELETE", "/v1/resource-definitions/r1/resources/n2?keep_tiebreaker=True", ``, 200},
@@ -238,7 +267,7 @@ func TestBodiesAsClientsSendThem(t *testing.T) {
 	run(t, 2, func(e *env) {
 		for _, test := range tests {
 			r := e.send(test.method, test.path, test.body)
-			if r.status == http.StatusBadRequest || test.status != 0 && r.status != test.status {
+			if r.status == http.StatusBadRequest || (test.status != 0 && r.status != test.status) {
 				t.Errorf("%s: %s returned %d, want %d: %s", test.name, r.request, r.status, test.status, r.body)
 			}
 		}
@@ -250,7 +279,8 @@ func TestManyVolumes(t *testing.T) {
 	run(t, 1, func(e *env) {
 		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"many"}}`)
 		for i := range 5 {
-			e.mustSend("POST", "/v1/resource-definitions/many/volume-definitions", fmt.Sprintf(`{"volume_definition":{"size_kib":%d}}`, 4096*(i+1)))
+			e.mustSend("POST", "/v1/resource-definitions/many/volume-definitions",
+				fmt.Sprintf(`{"volume_definition":{"size_kib":%d}}`, 4096*(i+1)))
 		}
 		vds := decode[[]v1.VolumeDefinition](e.mustSend("GET", "/v1/resource-definitions/many/volume-definitions", ""))
 		for i, vd := range vds {

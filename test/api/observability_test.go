@@ -30,7 +30,8 @@ func TestDocumentedMetricsAreServed(t *testing.T) {
 			}
 		}
 		for line := range strings.Lines(string(r.body)) {
-			if strings.Contains(line, "storage_pool_capacity") && strings.Contains(line, `driver="DISKLESS"`) && !strings.HasSuffix(line, " 0\n") {
+			if strings.Contains(line, "storage_pool_capacity") && strings.Contains(line, `driver="DISKLESS"`) &&
+				!strings.HasSuffix(line, " 0\n") {
 				t.Errorf("a diskless pool reports capacity: %s", line)
 			}
 		}

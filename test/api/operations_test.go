@@ -51,7 +51,8 @@ func TestUndocumentedOperationsAreServed(t *testing.T) {
 
 // forEachOperation calls yield for each operation in the specification, with the path parameters filled in.
 func forEachOperation(yield func(method, path string, op *openapi3.Operation)) {
-	fill := strings.NewReplacer("{node}", "n1", "{nodename}", "n1", "{resource}", "data", "{resource_group}", "grp", "{storagepool}", "pool",
+	fill := strings.NewReplacer("{node}", "n1", "{nodename}", "n1", "{resource}", "data", "{resource_group}", "grp",
+		"{storagepool}", "pool",
 		"{volume_number}", "0", "{netinterface}", "default", "{node_a}", "n1", "{node_b}", "n2", "{fromnode}", "n2")
 	for _, template := range slices.Sorted(func(y func(string) bool) {
 		for p := range apiSpec.Paths.Map() {
@@ -120,17 +121,24 @@ func TestEveryDocumentedRequestFieldIsAccepted(t *testing.T) {
 
 // plausibleValues holds field values with which a request body passes the initial validation.
 var plausibleValues = map[string]any{
-	"name": "fresh", "node_name": "n1", "resource_definition_name": "fresh", "storage_pool_name": "fresh", "type": "SATELLITE",
-	"size_kib": 65536, "volume_sizes": 65536, "layer_stack": "STORAGE", "layer_list": "STORAGE", "provider_kind": "DISKLESS",
-	"provider_list": "FILE_THIN", "resource_group_name": "grp", "resource_group": "grp", "address": "10.0.0.1", "satellite_port": 3366,
-	"satellite_encryption_type": "PLAIN", "node_name_list": "n3", "storage_pool_list": "pool", "not_place_with_rsc_regex": "^x",
-	"props": map[string]any{"Aux/k": "v"}, "override_props": map[string]any{"Aux/k": "v"}, "delete_props": "Aux/k",
-	"device_paths": "/dev/vdb", "raid_level": "JBOD", "shared_space": "", "free_space_mgr_name": "", "vdo_enable": false, "sed": false,
+	"name": "fresh", "node_name": "n1", "resource_definition_name": "fresh", "storage_pool_name": "fresh",
+	"type":     "SATELLITE",
+	"size_kib": 65536, "volume_sizes": 65536, "layer_stack": "STORAGE", "layer_list": "STORAGE",
+	"provider_kind": "DISKLESS",
+	"provider_list": "FILE_THIN", "resource_group_name": "grp", "resource_group": "grp", "address": "10.0.0.1",
+	"satellite_port":            3366,
+	"satellite_encryption_type": "PLAIN", "node_name_list": "n3", "storage_pool_list": "pool",
+	"not_place_with_rsc_regex": "^x",
+	"props":                    map[string]any{"Aux/k": "v"}, "override_props": map[string]any{"Aux/k": "v"},
+	"delete_props": "Aux/k",
+	"device_paths": "/dev/vdb", "raid_level": "JBOD", "shared_space": "", "free_space_mgr_name": "",
+	"vdo_enable": false, "sed": false,
 	"passphrase": "", "resource_definition_external_name": "", "node_type": "SATELLITE", "replicas_on_same": "Aux/site",
 	"diskless_type": "", "storage_pool": "pool", "description": "a description",
 	"resource_definition_props": map[string]any{"Aux/k": "v"}, "target": "n2", "do_not_target": "n2",
 	// Fields that are nil here are omitted, because they conflict with other fields.
-	"flags": nil, "volume_passphrases": nil, "x_replicas_on_different_map": nil, "diskless_on_remaining": nil, "additional_place_count": nil,
+	"flags": nil, "volume_passphrases": nil, "x_replicas_on_different_map": nil, "diskless_on_remaining": nil,
+	"additional_place_count": nil,
 }
 
 // sampleValue returns a value that has every field of a schema.
@@ -182,10 +190,12 @@ func sampleValue(s *openapi3.Schema, name string, depth int) any {
 // TestNoValueBreaksTheController puts unusual values into every field of every documented body, one at a
 // time. The response must be a plan, a success or a clear error, and never an error report.
 func TestNoValueBreaksTheController(t *testing.T) {
-	values := []any{nil, "", "x", "\x00", "-1", strings.Repeat("x", 5000), 0, -1, 1 << 31, 1 << 53, 1.5, true, []any{}, []any{nil}, []any{""}, map[string]any{},
+	values := []any{nil, "", "x", "\x00", "-1", strings.Repeat("x", 5000), 0, -1, 1 << 31, 1 << 53, 1.5, true, []any{},
+		[]any{nil}, []any{""}, map[string]any{},
 		map[string]any{"": ""}, map[string]any{"x": nil}}
 	run(t, 3, func(e *env) {
-		e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
+		e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		for i := range 3 {
 			e.mustSend("PUT", "/v1/nodes/"+nodeName(i), `{"override_props":{"Aux/site":"here"}}`)
 		}

@@ -38,7 +38,8 @@ func TestSingleObjectReads(t *testing.T) {
 		e.mustSend("POST", "/v1/resource-definitions/data/clone", `{"name":"copy","node":"n1"}`)
 		for line := range strings.Lines(strings.TrimSpace(singleObjectReads)) {
 			fields := strings.Fields(line)
-			if got := e.mustSend(fields[0], fields[1], ""); !strings.Contains(strings.ReplaceAll(string(got.body), `": `, `":`), fields[2]) {
+			if got := e.mustSend(fields[0], fields[1],
+				""); !strings.Contains(strings.ReplaceAll(string(got.body), `": `, `":`), fields[2]) {
 				t.Errorf("%s does not contain %s: %.500s", fields[1], fields[2], got.body)
 			}
 		}
@@ -58,7 +59,8 @@ GET /v1/events/drbd/promotion
 			w := httptest.NewRecorder()
 			e.Controller().API().ServeHTTP(w, httptest.NewRequestWithContext(ctx, fields[0], fields[1], nil))
 			cancel()
-			if contentType := w.Header().Get("Content-Type"); contentType != "text/event-stream" || time.Since(start) != time.Minute {
+			if contentType := w.Header().Get("Content-Type"); contentType != "text/event-stream" ||
+				time.Since(start) != time.Minute {
 				t.Errorf("%s has Content-Type %q and ended after %s", fields[1], contentType, time.Since(start))
 			}
 		}

@@ -29,32 +29,45 @@ func TestReturnCodes(t *testing.T) {
 	}{
 		{"POST", "/v1/nodes", `{"name":"aux1","type":"Auxiliary"}`, 201, node | crt | v1.Created},
 		{"PUT", "/v1/nodes/aux1", `{"override_props":{"Aux/x":"1"}}`, 200, node | mod | v1.Modified},
-		{"POST", "/v1/nodes/aux1/net-interfaces", `{"name":"eth1","address":"10.0.0.1"}`, 201, netif | crt | v1.Created},
-		{"PUT", "/v1/nodes/aux1/net-interfaces/eth1", `{"address":"10.0.0.2"` + port + `}`, 200, netif | mod | v1.Modified},
+		{"POST", "/v1/nodes/aux1/net-interfaces", `{"name":"eth1","address":"10.0.0.1"}`, 201,
+			netif | crt | v1.Created},
+		{"PUT", "/v1/nodes/aux1/net-interfaces/eth1", `{"address":"10.0.0.2"` + port + `}`, 200,
+			netif | mod | v1.Modified},
 		{"DELETE", "/v1/nodes/aux1/net-interfaces/eth1", ``, 200, netif | del | v1.Deleted},
 		{"DELETE", "/v1/nodes/aux1/net-interfaces/eth1", ``, 200, netif | del | v1.WarnNotFound},
 		{"DELETE", "/v1/nodes/aux1", ``, 200, node | del | v1.Deleted},
 		{"DELETE", "/v1/nodes/aux1", ``, 200, node | del | v1.WarnNotFound},
 		{"DELETE", "/v1/nodes/aux1/lost", ``, 200, node | del | v1.WarnNotFound},
 		{"POST", "/v1/storage-pool-definitions", `{"storage_pool_name":"fast"}`, 201, pooldef | crt | v1.Created},
-		{"PUT", "/v1/storage-pool-definitions/fast", `{"override_props":{"Aux/x":"1"}}`, 200, pooldef | mod | v1.Modified},
+		{"PUT", "/v1/storage-pool-definitions/fast", `{"override_props":{"Aux/x":"1"}}`, 200,
+			pooldef | mod | v1.Modified},
 		{"DELETE", "/v1/storage-pool-definitions/fast", ``, 200, pooldef | del | v1.Deleted},
 		{"DELETE", "/v1/storage-pool-definitions/fast", ``, 200, pooldef | del | v1.WarnNotFound},
 		{"PUT", "/v1/nodes/n1/storage-pools/pool", `{"override_props":{"Aux/x":"1"}}`, 200, pool | mod | v1.Modified},
 		{"POST", "/v1/resource-groups", `{"name":"rg1"}`, 201, rg | crt | v1.Created},
 		{"PUT", "/v1/resource-groups/rg1", `{"description":"x"}`, 200, rg | mod | v1.Modified},
 		{"POST", "/v1/resource-groups/rg1/volume-groups", `{}`, 201, vg | crt | v1.Created},
-		{"PUT", "/v1/resource-groups/rg1/volume-groups/0", `{"override_props":{"Aux/x":"1"}}`, 200, vg | mod | v1.Modified},
+		{"PUT", "/v1/resource-groups/rg1/volume-groups/0", `{"override_props":{"Aux/x":"1"}}`, 200,
+			vg | mod | v1.Modified},
 		{"DELETE", "/v1/resource-groups/rg1/volume-groups/0", ``, 200, vg | del | v1.Deleted},
 		{"DELETE", "/v1/resource-groups/rg1/volume-groups/0", ``, 200, vg | del | v1.WarnNotFound},
 		{"DELETE", "/v1/resource-groups/rg1", ``, 200, rg | del | v1.Deleted},
 		{"DELETE", "/v1/resource-groups/rg1", ``, 200, rg | del | v1.WarnNotFound},
-		{"POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data","resource_group_name":"grp"}}`, 201, rd | crt | v1.Created},
-		{"POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`, 200, vd | crt | v1.Created},
-		{"POST", "/v1/resource-definitions/data/resources", `[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}}}]`, 201, rsc | crt | v1.Created},
-		{"POST", "/v1/resource-definitions/data/resources", `[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}}}]`, 201, rsc | crt | v1.InfoResourceAlreadyExists},
-		{"PUT", "/v1/resource-definitions/data/volume-definitions/0", `{"size_kib":65536}`, 200, vd | mod | v1.WarnVolumeDefinitionResizeSameSize},
-		{"POST", "/v1/resource-definitions/data/autoplace", `{"select_filter":{"place_count":1}}`, 201, rsc | crt | v1.WarnResourceAlreadyDeployed},
+		{"POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data","resource_group_name":"grp"}}`, 201,
+			rd | crt | v1.Created},
+		{"POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`, 200,
+			vd | crt | v1.Created},
+		{"POST", "/v1/resource-definitions/data/resources",
+			`[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}}}]`, 201, rsc | crt | v1.Created},
+		{
+			"POST", "/v1/resource-definitions/data/resources",
+			`[{"resource":{"node_name":"n1","props":{"StorPoolName":"pool"}}}]`, 201,
+			rsc | crt | v1.InfoResourceAlreadyExists,
+		},
+		{"PUT", "/v1/resource-definitions/data/volume-definitions/0", `{"size_kib":65536}`, 200,
+			vd | mod | v1.WarnVolumeDefinitionResizeSameSize},
+		{"POST", "/v1/resource-definitions/data/autoplace", `{"select_filter":{"place_count":1}}`, 201,
+			rsc | crt | v1.WarnResourceAlreadyDeployed},
 		{"POST", "/v1/resource-definitions/data/autoplace", `{}`, 201, rsc | crt | v1.Created},
 		{"POST", "/v1/resource-definitions/data/resources/n1/make-available", `{"diskful":false}`, 200, rsc | mod},
 		{"DELETE", "/v1/resource-definitions/data/resources/n1", ``, 200, rsc | del | v1.Deleted},
@@ -64,11 +77,15 @@ func TestReturnCodes(t *testing.T) {
 		{"DELETE", "/v1/resource-definitions/data", ``, 200, rd | del | v1.Deleted},
 		{"DELETE", "/v1/resource-definitions/data", ``, 200, rd | del | v1.WarnNotFound},
 		{"DELETE", "/v1/resource-definitions/data/resources/n1", ``, 200, rsc | del | v1.WarnNotFound},
-		{"POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"sp1","volume_sizes":[65536]}`, 201, rd | crt | v1.Created},
-		{"POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"sp1","volume_sizes":[65536]}`, 500, rg | crt | v1.FailExistsResourceDefinition},
-		{"POST", "/v1/controller/properties", `{"override_props":{"Aux/x":"1"}}`, 201, v1.MaskControllerConfig | mod | v1.Modified},
+		{"POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"sp1","volume_sizes":[65536]}`, 201,
+			rd | crt | v1.Created},
+		{"POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"sp1","volume_sizes":[65536]}`, 500,
+			rg | crt | v1.FailExistsResourceDefinition},
+		{"POST", "/v1/controller/properties", `{"override_props":{"Aux/x":"1"}}`, 201,
+			v1.MaskControllerConfig | mod | v1.Modified},
 		{"DELETE", "/v1/controller/properties/Aux/x", ``, 200, v1.MaskControllerConfig | del | v1.Modified},
-		{"PUT", "/v1/key-value-store/store", `{"override_props":{"k":"1"}}`, 200, v1.MaskControllerConfig | mod | v1.Modified},
+		{"PUT", "/v1/key-value-store/store", `{"override_props":{"k":"1"}}`, 200,
+			v1.MaskControllerConfig | mod | v1.Modified},
 		{"DELETE", "/v1/key-value-store/store", ``, 200, v1.MaskControllerConfig | del | v1.Deleted},
 		{"DELETE", "/v1/key-value-store/store", ``, 200, v1.MaskControllerConfig | del | v1.WarnNotFound},
 		{"DELETE", "/v1/nodes/n2/storage-pools/nosuch", ``, 200, pool | del | v1.WarnNotFound},
@@ -85,17 +102,21 @@ func TestReturnCodes(t *testing.T) {
 func TestSecondEntryOfPropertyChanges(t *testing.T) {
 	run(t, 1, func(e *env) {
 		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`)
-		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`)
-		for _, body := range []string{`{"override_props":{"Aux/x":"1"}}`, `{"override_props":{"Aux/x":"2"}}`, `{"delete_props":["Aux/x"]}`,
+		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions",
+			`{"volume_definition":{"size_kib":65536}}`)
+		for _, body := range []string{`{"override_props":{"Aux/x":"1"}}`, `{"override_props":{"Aux/x":"2"}}`,
+			`{"delete_props":["Aux/x"]}`,
 			`{"override_props":{"DrbdOptions/Net/max-buffers":"8000"}}`} {
 			all := e.mustSend("PUT", "/v1/resource-definitions/data", body).rcs()
 			if want := v1.MaskResourceDefinition | v1.MaskModify | v1.Modified; len(all) < 2 || all[1].RetCode != want {
 				t.Errorf("resource definition, %s: %+v", body, all)
 			}
 		}
-		for _, body := range []string{`{"override_props":{"Aux/x":"1"}}`, `{"delete_props":["Aux/x"]}`, `{"override_props":{"DrbdOptions/Disk/on-io-error":"detach"}}`} {
+		for _, body := range []string{`{"override_props":{"Aux/x":"1"}}`, `{"delete_props":["Aux/x"]}`,
+			`{"override_props":{"DrbdOptions/Disk/on-io-error":"detach"}}`} {
 			all := e.mustSend("PUT", "/v1/resource-definitions/data/volume-definitions/0", body).rcs()
-			if want := v1.MaskVolumeDefinition | v1.MaskModify | v1.Modified; len(all) != 2 || all[0].RetCode != want || all[1].RetCode != want {
+			if want := v1.MaskVolumeDefinition | v1.MaskModify | v1.Modified; len(all) != 2 || all[0].RetCode != want ||
+				all[1].RetCode != want {
 				t.Errorf("volume definition, %s: %+v", body, all)
 			}
 		}
@@ -107,14 +128,18 @@ func TestSecondEntryOfPropertyChanges(t *testing.T) {
 func TestPropertiesOfFreshObjects(t *testing.T) {
 	run(t, 1, func(e *env) {
 		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`)
-		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`)
-		if p := decode[v1.Node](e.mustSend("GET", "/v1/nodes/n1", "")).Props; len(p) != 2 || p["NodeUname"] != "n1" || p["CurStltConnName"] != "default" {
+		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions",
+			`{"volume_definition":{"size_kib":65536}}`)
+		if p := decode[v1.Node](e.mustSend("GET", "/v1/nodes/n1", "")).Props; len(p) != 2 || p["NodeUname"] != "n1" ||
+			p["CurStltConnName"] != "default" {
 			t.Errorf("a fresh node has %v", p)
 		}
-		if p := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/data", "")).Props; len(p) != 0 {
+		if p := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/data", "")).
+			Props; len(p) != 0 {
 			t.Errorf("a fresh resource definition has %v", p)
 		}
-		p := decode[v1.VolumeDefinition](e.mustSend("GET", "/v1/resource-definitions/data/volume-definitions/0", "")).Props
+		p := decode[v1.VolumeDefinition](e.mustSend("GET", "/v1/resource-definitions/data/volume-definitions/0", "")).
+			Props
 		if gi := p["DrbdCurrentGi"]; len(p) != 1 || !regexp.MustCompile(`^[0-9A-F]{15}[02468ACE]$`).MatchString(gi) {
 			t.Errorf("a fresh volume definition has %v", p)
 		}
@@ -132,17 +157,21 @@ func TestGeneratedName(t *testing.T) {
 		}
 		seen := map[string]bool{"data": true}
 		for _, test := range tests {
-			ref := e.mustSend("POST", "/v1/resource-definitions", test.body).wantStatus(http.StatusCreated).first().ObjRefs["RscDfn"]
+			ref := e.mustSend("POST", "/v1/resource-definitions", test.body).wantStatus(http.StatusCreated).first().
+				ObjRefs["RscDfn"]
 			if ref == "" || seen[ref] {
 				t.Errorf("%s got the name %q", test.body, ref)
 			}
 			seen[ref] = true
-			if got := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/"+ref, "")); got.ExternalName != test.external {
+			if got := decode[v1.ResourceDefinition](e.mustSend("GET", "/v1/resource-definitions/"+ref,
+				"")); got.ExternalName != test.external {
 				t.Errorf("%s has the external name %q", ref, got.ExternalName)
 			}
 		}
-		e.send("POST", "/v1/resource-definitions", tests[0].body).wantError(500, v1.FailExistsExternalName, tests[0].external)
-		spawned := e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_external_name":"vm 100","volume_sizes":[4096],"definitions_only":true}`)
+		e.send("POST", "/v1/resource-definitions", tests[0].body).
+			wantError(500, v1.FailExistsExternalName, tests[0].external)
+		spawned := e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_external_name":"vm 100","volume_sizes":[4096],"definitions_only":true}`)
 		if ref := spawned.first().ObjRefs["RscDfn"]; ref == "" {
 			t.Errorf("spawning with an external name returned no name: %s", spawned.body)
 		}
@@ -156,7 +185,8 @@ func TestGeneratedName(t *testing.T) {
 func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 	run(t, 2, func(e *env) {
 		before := time.Now()
-		r := e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
+		r := e.mustSend("POST", "/v1/resource-groups/grp/spawn",
+			`{"resource_definition_name":"data","volume_sizes":[65536]}`)
 		for _, rc := range r.rcs() {
 			unexpected := rc.RetCode.IsWarning() && !strings.Contains(rc.Message, "is not replicated")
 			if rc.RetCode.IsError() || unexpected || rc.CreatedAt == nil {
@@ -169,10 +199,12 @@ func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 			if r.State == nil || r.State.InUse == nil || *r.State.InUse {
 				t.Errorf("%s: state is %+v", node, r.State)
 			}
-			if at := time.UnixMilli(r.CreateTimestamp); at.Before(before.Add(-time.Second)) || at.After(time.Now().Add(time.Second)) {
+			if at := time.UnixMilli(r.CreateTimestamp); at.Before(before.Add(-time.Second)) ||
+				at.After(time.Now().Add(time.Second)) {
 				t.Errorf("%s was created at %s", node, at)
 			}
-			if r.LayerObject == nil || r.LayerObject.Type != v1.LayerTypeStorage || len(r.LayerObject.Storage.StorageVolumes) != 1 {
+			if r.LayerObject == nil || r.LayerObject.Type != v1.LayerTypeStorage ||
+				len(r.LayerObject.Storage.StorageVolumes) != 1 {
 				t.Errorf("%s: layers are %+v", node, r.LayerObject)
 			}
 			inPool := v.ProviderKind == v1.ProviderKindFileThin && v.StoragePoolName == "pool"
@@ -191,11 +223,14 @@ func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 		}
 		e.StopController()
 		e.StartController()
-		if _, err := await(e, "/v1/nodes/n1", func(n v1.Node) bool { return n.ConnectionStatus == "ONLINE" }); err != nil {
+		if _, err := await(e, "/v1/nodes/n1", func(n v1.Node) bool {
+			return n.ConnectionStatus == "ONLINE"
+		}); err != nil {
 			t.Fatal(err)
 		}
 		for node, r := range e.replicas("data") {
-			if r.UUID != first[node].UUID || r.Volumes[0].UUID != first[node].Volumes[0].UUID || r.CreateTimestamp != first[node].CreateTimestamp {
+			if r.UUID != first[node].UUID || r.Volumes[0].UUID != first[node].Volumes[0].UUID ||
+				r.CreateTimestamp != first[node].CreateTimestamp {
 				t.Errorf("%s: the identity has changed from %+v to %+v", node, first[node], r)
 			}
 		}
@@ -206,8 +241,10 @@ func TestSpawnedResourceAsClientsReadIt(t *testing.T) {
 // request changes nothing.
 func TestMakeAvailable(t *testing.T) {
 	run(t, 2, func(e *env) {
-		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data","resource_group_name":"grp"}}`)
-		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions", `{"volume_definition":{"size_kib":65536}}`)
+		e.mustSend("POST", "/v1/resource-definitions",
+			`{"resource_definition":{"name":"data","resource_group_name":"grp"}}`)
+		e.mustSend("POST", "/v1/resource-definitions/data/volume-definitions",
+			`{"volume_definition":{"size_kib":65536}}`)
 		const path = "/v1/resource-definitions/data/resources/n2"
 		e.send("GET", path, "").wantStatus(http.StatusNotFound)
 		e.mustSend("POST", path+"/make-available", `{"diskful":false}`).wantStatus(http.StatusOK)
@@ -242,7 +279,8 @@ func TestDeleteIsSynchronous(t *testing.T) {
 				t.Errorf("%s still has %s", node, device)
 			}
 		}
-		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`).wantStatus(http.StatusCreated)
+		e.mustSend("POST", "/v1/resource-definitions", `{"resource_definition":{"name":"data"}}`).
+			wantStatus(http.StatusCreated)
 	})
 }
 
@@ -289,14 +327,19 @@ func TestGroupFilterRoundTrip(t *testing.T) {
 		if *f.PlaceCount != 3 || !rulesKept || !explicitFalse {
 			t.Errorf("filter = %+v", f)
 		}
-		e.mustSend("PUT", "/v1/resource-groups/csi", `{"select_filter":{"storage_pool_list":[],"replicas_on_same":[],"x_replicas_on_different_map":{},"not_place_with_rsc_regex":""}}`)
+		e.mustSend("PUT", "/v1/resource-groups/csi",
+			`{"select_filter":{"storage_pool_list":[],"replicas_on_same":[],"x_replicas_on_different_map":{},`+
+				`"not_place_with_rsc_regex":""}}`)
 		f = decode[v1.ResourceGroup](e.mustSend("GET", "/v1/resource-groups/csi", "")).SelectFilter
-		if len(f.StoragePoolList)+len(f.ReplicasOnSame)+len(f.XReplicasOnDifferentMap) != 0 || f.NotPlaceWithRscRegex != nil || len(f.ReplicasOnDifferent) != 2 {
+		if len(f.StoragePoolList)+len(f.ReplicasOnSame)+len(f.XReplicasOnDifferentMap) != 0 ||
+			f.NotPlaceWithRscRegex != nil || len(f.ReplicasOnDifferent) != 2 {
 			t.Errorf("after clearing: %+v", f)
 		}
-		e.mustSend("PUT", "/v1/resource-groups/csi", `{"select_filter":{"layer_stack":["luks","storage"],"provider_list":["lvm_thin"]}}`)
+		e.mustSend("PUT", "/v1/resource-groups/csi",
+			`{"select_filter":{"layer_stack":["luks","storage"],"provider_list":["lvm_thin"]}}`)
 		f = decode[v1.ResourceGroup](e.mustSend("GET", "/v1/resource-groups/csi", "")).SelectFilter
-		if !slices.Equal(f.LayerStack, []string{"LUKS", "STORAGE"}) || !slices.Equal(f.ProviderList, []string{"LVM_THIN"}) {
+		if !slices.Equal(f.LayerStack, []string{"LUKS", "STORAGE"}) ||
+			!slices.Equal(f.ProviderList, []string{"LVM_THIN"}) {
 			t.Errorf("lower-case names were returned as %v and %v", f.LayerStack, f.ProviderList)
 		}
 	})
@@ -308,7 +351,8 @@ func TestVolumeNumberIsAlwaysSet(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.mustSend("POST", "/v1/resource-groups/grp/volume-groups", `{}`)
 		e.spawn("data", 64*mib)
-		for _, path := range []string{"/v1/resource-groups/grp/volume-groups", "/v1/resource-definitions/data/volume-definitions",
+		for _, path := range []string{"/v1/resource-groups/grp/volume-groups",
+			"/v1/resource-definitions/data/volume-definitions",
 			"/v1/resource-definitions/data/resources/n1/volumes"} {
 			for _, v := range decode[[]map[string]any](e.mustSend("GET", path, "")) {
 				if n, ok := v["volume_number"]; !ok || n != 0.0 {

@@ -44,7 +44,9 @@ func TestSafeModeWaitsForConfirmation(t *testing.T) {
 		e.Node("n2").Cut(false)
 		e.mustSend("PUT", "/v1/controller/comparison", "")
 		for _, node := range []string{"n1", "n2", "n3"} {
-			if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool { return n.ConnectionStatus == "ONLINE" && !slices.Contains(n.Flags, "EVICTED") }); err != nil {
+			if _, err := await(e, "/v1/nodes/"+node, func(n v1.Node) bool {
+				return n.ConnectionStatus == "ONLINE" && !slices.Contains(n.Flags, "EVICTED")
+			}); err != nil {
 				t.Error(err)
 			}
 		}

@@ -29,15 +29,19 @@ func testQueriedSize(t *testing.T, kind string) {
 			m.MakeDir("/sized")
 			m.MountFS("/sized", simhost.FileSystem{Type: "xfs", CapacityBytes: int64(i+1) * gib * 1024, Reflink: true})
 			e.mustSend("POST", "/v1/nodes/"+nodeName(i)+"/storage-pools",
-				fmt.Sprintf(`{"storage_pool_name":"sized","provider_kind":%q,"props":{"StorDriver/StorPoolName":"/sized"}}`, kind))
+				fmt.Sprintf(`{"storage_pool_name":"sized","provider_kind":%q,`+
+					`"props":{"StorDriver/StorPoolName":"/sized"}}`, kind))
 		}
-		e.mustSend("POST", "/v1/resource-groups", `{"name":"sized","select_filter":{"place_count":2,"layer_stack":["storage"],"storage_pool_list":["sized"]}}`)
+		e.mustSend("POST", "/v1/resource-groups",
+			`{"name":"sized","select_filter":{"place_count":2,"layer_stack":["storage"],`+
+				`"storage_pool_list":["sized"]}}`)
 		info := decode[v1.QuerySizeInfoResponse](e.mustSend("POST", "/v1/resource-groups/sized/query-size-info", `{}`))
 		maxKiB := info.SpaceInfo.MaxVlmSizeInKiB
 		if maxKiB <= 0 || len(info.SpaceInfo.NextSpawnResult) != 2 || info.SpaceInfo.CapacityInKiB != gib {
 			t.Fatalf("%s: %+v", kind, info.SpaceInfo)
 		}
-		all := decode[v1.QueryAllSizeInfoResponse](e.mustSend("POST", "/v1/queries/resource-groups/query-all-size-info", ``))
+		all := decode[v1.QueryAllSizeInfoResponse](e.mustSend("POST", "/v1/queries/resource-groups/query-all-size-info",
+			``))
 		if got := all.Result["sized"].SpaceInfo; got == nil || got.MaxVlmSizeInKiB != maxKiB {
 			t.Errorf("%s: all groups: %+v", kind, got)
 		}
@@ -49,12 +53,15 @@ func testQueriedSize(t *testing.T, kind string) {
 			t.Errorf("%s: %d KiB are available, want %d", kind, got, free)
 		}
 		// The query must not assume DRBD, which these nodes do not have.
-		sizes := decode[v1.MaxVolumeSizes](e.mustSend("OPTIONS", "/v1/query-max-volume-size", `{"place_count":"2","storage_pool_list":["sized"]}`))
-		if len(sizes.Candidates) != 1 || sizes.Candidates[0].MaxVolumeSizeKiB != free || len(sizes.Candidates[0].NodeNames) != 2 {
+		sizes := decode[v1.MaxVolumeSizes](e.mustSend("OPTIONS", "/v1/query-max-volume-size",
+			`{"place_count":"2","storage_pool_list":["sized"]}`))
+		if len(sizes.Candidates) != 1 || sizes.Candidates[0].MaxVolumeSizeKiB != free ||
+			len(sizes.Candidates[0].NodeNames) != 2 {
 			t.Errorf("%s: %+v, want %d", kind, sizes.Candidates, free)
 		}
 		spawn := func(name string, size int64) response {
-			return e.send("POST", "/v1/resource-groups/sized/spawn", fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[%d]}`, name, size))
+			return e.send("POST", "/v1/resource-groups/sized/spawn",
+				fmt.Sprintf(`{"resource_definition_name":%q,"volume_sizes":[%d]}`, name, size))
 		}
 		spawn("beyond", maxKiB+1).wantError(500, v1.FailNotEnoughNodes, "sized")
 		spawn("most", maxKiB).wantStatus(http.StatusCreated)
@@ -118,7 +125,8 @@ func TestConcurrentCreates(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range racers {
 			wg.Go(func() {
-				r := e.send("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"data","volume_sizes":[65536]}`)
+				r := e.send("POST", "/v1/resource-groups/grp/spawn",
+					`{"resource_definition_name":"data","volume_sizes":[65536]}`)
 				if status[i] = r.status; r.status != http.StatusCreated {
 					r.wantError(500, v1.FailExistsResourceDefinition, "data")
 				}
@@ -151,7 +159,9 @@ func TestUnreachableNodeIsRegistered(t *testing.T) {
 			t.Errorf("node = %+v", n)
 		}
 		e.AddNode("n9", gib)
-		if _, err := await(e, "/v1/nodes/n9", func(n v1.Node) bool { return n.ConnectionStatus == "ONLINE" }); err != nil {
+		if _, err := await(e, "/v1/nodes/n9", func(n v1.Node) bool {
+			return n.ConnectionStatus == "ONLINE"
+		}); err != nil {
 			t.Error(err)
 		}
 		synctest.Wait()

@@ -39,7 +39,8 @@ func (e *env) takeSnapshot(definition, name string, nodes ...string) {
 func TestSnapshotEndpoints(t *testing.T) {
 	run(t, 3, func(e *env) {
 		for _, rd := range []string{"data", "web"} {
-			e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"`+rd+`","volume_sizes":[65536,32768],"select_filter":{"node_name_list":["n1","n2"]}}`)
+			e.mustSend("POST", "/v1/resource-groups/grp/spawn", `{"resource_definition_name":"`+rd+
+				`","volume_sizes":[65536,32768],"select_filter":{"node_name_list":["n1","n2"]}}`)
 		}
 		e.takeSnapshot("data", "first", "n1", "n2")
 		e.takeSnapshot("data", "second", "n2")
@@ -63,28 +64,36 @@ func TestSnapshotEndpoints(t *testing.T) {
 		definitionOK := len(s.VolumeDefinitions) == 2 && s.VolumeDefinitions[1].SizeKiB == 32768 &&
 			s.SnapshotDefinitionProps["SequenceNumber"] == "1"
 		succeeded := slices.Equal(s.Nodes, []string{"n1", "n2"}) && slices.Contains(s.Flags, "SUCCESSFUL")
-		perNodeOK := len(s.Snapshots) == 2 && s.Snapshots[0].CreateTimestamp != 0 && len(s.Snapshots[0].SnapshotVolumes) == 2
+		perNodeOK := len(s.Snapshots) == 2 && s.Snapshots[0].CreateTimestamp != 0 &&
+			len(s.Snapshots[0].SnapshotVolumes) == 2
 		if !definitionOK || !succeeded || !perNodeOK {
 			t.Errorf("snapshot = %+v", s)
 		}
-		for _, path := range []string{"/v1/resource-definitions/data/snapshots/none", "/v1/resource-definitions/none/snapshots/first", "/v1/resource-definitions/none/snapshots"} {
+		for _, path := range []string{"/v1/resource-definitions/data/snapshots/none",
+			"/v1/resource-definitions/none/snapshots/first", "/v1/resource-definitions/none/snapshots"} {
 			e.send("GET", path, "").wantStatus(http.StatusNotFound)
 		}
 		r := e.send("DELETE", "/v1/resource-definitions/data", "")
-		if code := r.first().RetCode; r.status != http.StatusInternalServerError || code.Number() != v1.FailExistsSnapshotDefinition.Number() {
+		if code := r.first().RetCode; r.status != http.StatusInternalServerError ||
+			code.Number() != v1.FailExistsSnapshotDefinition.Number() {
 			t.Errorf("deleting the definition returned %d, %+v", r.status, r.first())
 		}
 		e.mustSend("DELETE", "/v1/resource-definitions/data/snapshots/first?nodes=n1", "")
 		synctest.Wait()
-		if s := decode[v1.Snapshot](e.mustSend("GET", "/v1/resource-definitions/data/snapshots/first", "")); !slices.Equal(s.Nodes, []string{"n2"}) {
+		if s := decode[v1.Snapshot](e.mustSend("GET", "/v1/resource-definitions/data/snapshots/first",
+			"")); !slices.Equal(s.Nodes, []string{"n2"}) {
 			t.Errorf("snapshot after deleting it on n1 = %+v", s)
 		}
 		rcs := e.mustSend("DELETE", "/v1/resource-definitions/data/snapshots/first", "").rcs()
 		refsOK := rcs[0].ObjRefs["Snapshot"] == "first" && rcs[0].ObjRefs["RscDfn"] == "data"
-		if !refsOK || !strings.Contains(rcs[0].Message, "snapshot 'first' of resource 'data'") && !strings.Contains(rcs[0].Message, "Snapshot 'first' of resource 'data'") {
+		if !refsOK || (!strings.Contains(rcs[0].Message, "snapshot 'first' of resource 'data'") &&
+			!strings.Contains(rcs[0].Message, "Snapshot 'first' of resource 'data'")) {
 			t.Errorf("the deletion returned %+v", rcs)
 		}
-		for _, missing := range []string{"/v1/resource-definitions/data/snapshots/first", "/v1/resource-definitions/none/snapshots/first", "/v1/resource-definitions/data/snapshots/second?nodes=n1"} {
+		for _, missing := range []string{
+			"/v1/resource-definitions/data/snapshots/first", "/v1/resource-definitions/none/snapshots/first",
+			"/v1/resource-definitions/data/snapshots/second?nodes=n1",
+		} {
 			if rcs := e.mustSend("DELETE", missing, "").rcs(); rcs[0].RetCode.Number() != v1.WarnNotFound.Number() {
 				t.Errorf("%s returned %+v", missing, rcs)
 			}
@@ -100,11 +109,13 @@ func TestAutomaticSnapshots(t *testing.T) {
 	run(t, 2, func(e *env) {
 		e.spawn("data", 64*mib)
 		e.takeSnapshot("data", "manual", "n1", "n2")
-		e.mustSend("PUT", "/v1/resource-definitions/data", `{"override_props":{"AutoSnapshot/RunEvery":"15","AutoSnapshot/Keep":"3"}}`)
+		e.mustSend("PUT", "/v1/resource-definitions/data",
+			`{"override_props":{"AutoSnapshot/RunEvery":"15","AutoSnapshot/Keep":"3"}}`)
 		names := func() (out []string) {
 			for _, s := range decode[[]v1.Snapshot](e.mustSend("GET", "/v1/resource-definitions/data/snapshots", "")) {
 				out = append(out, s.Name)
-				if auto := slices.Contains(s.Flags, "AUTO_SNAPSHOT"); auto != strings.HasPrefix(s.Name, "autoSnap") || !slices.Contains(s.Flags, "SUCCESSFUL") {
+				if auto := slices.Contains(s.Flags, "AUTO_SNAPSHOT"); auto != strings.HasPrefix(s.Name, "autoSnap") ||
+					!slices.Contains(s.Flags, "SUCCESSFUL") {
 					t.Errorf("%s has the flags %v", s.Name, s.Flags)
 				}
 			}
@@ -122,7 +133,9 @@ func TestAutomaticSnapshots(t *testing.T) {
 		e.stopSatellite("n2")
 		time.Sleep(20 * time.Minute)
 		status := decode[v1.ClusterStatus](e.mustSend("GET", "/v1/status", ""))
-		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertBackup && n.Resource == "data" && n.Cause != "" }) {
+		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool {
+			return n.Kind == v1.AlertBackup && n.Resource == "data" && n.Cause != ""
+		}) {
 			t.Errorf("no alert for the missed snapshots: %+v", status.Alerts)
 		}
 		e.startSatellite("n1")

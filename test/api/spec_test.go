@@ -90,7 +90,8 @@ var misdocumentedBodies = []string{"GET /v1/encryption/passphrase", "GET /v1/rem
 	"GET /v1/resource-definitions/{resource}/resource-connections/{node_a}/{node_b}"}
 
 // extensionFields are the fields that Holdfast adds to the specification.
-var extensionFields = []string{"cluster", "connection_reason", "connection_since", "warnings", "role", "resource_groups", "reason", "verification", "progress", "restore_test_cron", "open_api", "versions", "fingerprint",
+var extensionFields = []string{"cluster", "connection_reason", "connection_since", "warnings", "role",
+	"resource_groups", "reason", "verification", "progress", "restore_test_cron", "open_api", "versions", "fingerprint",
 	"age_ms", "unreplicated", "failed_restores", "ca_certificate", "max_rate_kib", "max_concurrent"}
 
 // checkResponse validates a response against the specification and against the conventions that all clients
@@ -216,7 +217,8 @@ func checkError(t *testing.T, request string, w *httptest.ResponseRecorder) {
 	}
 	first := rcs[slices.IndexFunc(rcs, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() })]
 	switch w.Code {
-	case http.StatusUnauthorized, http.StatusUnsupportedMediaType, http.StatusMethodNotAllowed, http.StatusServiceUnavailable, http.StatusBadRequest:
+	case http.StatusUnauthorized, http.StatusUnsupportedMediaType, http.StatusMethodNotAllowed,
+		http.StatusServiceUnavailable, http.StatusBadRequest:
 	default:
 		if want := apierror.StatusOf(first.RetCode); want != w.Code && !strings.HasPrefix(first.Message, "Path '") &&
 			!strings.HasPrefix(first.Message, "Autoplacer could not") {

@@ -56,27 +56,36 @@ func TestSupportReportHasNoSecrets(t *testing.T) {
 		m := e.Node("n1").Machine
 		m.MakeDir("/etc/drbd.d")
 		m.MakeDir("/etc/app.d")
-		if err := m.WriteFile(t.Context(), hostio.File{Path: "/etc/drbd.d/old.res", Data: []byte("resource old { net { shared-secret \"" + secret + "\"; } }")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{
+			Path: "/etc/drbd.d/old.res",
+			Data: []byte("resource old { net { shared-secret \"" + secret + "\"; } }"),
+		}); err != nil {
 			t.Fatal(err)
 		}
 		e.mustSend("POST", "/v1/encryption/passphrase", `{"new_passphrase":"`+secret+`"}`)
 		e.mustSend("PUT", "/v1/key-value-store/plugin", `{"override_props":{"anything":"`+secret+`"}}`)
-		e.mustSend("PUT", "/v1/resource-definitions/data", `{"override_props":{"Aux/password":"`+secret+`","DrbdOptions/Net/shared-secret":"`+secret+`"}}`)
-		e.mustSend("PUT", "/v1/files/%2Fetc%2Fapp.d%2Fx", `{"content":"`+base64.StdEncoding.EncodeToString([]byte(secret))+`"}`)
-		e.mustSend("POST", "/v1/remotes/s3", `{"remote_name":"store","endpoint":"s3.example.com","bucket":"b","region":"r","access_key":"`+secret+`","secret_key":"`+secret+`"}`)
+		e.mustSend("PUT", "/v1/resource-definitions/data",
+			`{"override_props":{"Aux/password":"`+secret+`","DrbdOptions/Net/shared-secret":"`+secret+`"}}`)
+		e.mustSend("PUT", "/v1/files/%2Fetc%2Fapp.d%2Fx",
+			`{"content":"`+base64.StdEncoding.EncodeToString([]byte(secret))+`"}`)
+		e.mustSend("POST", "/v1/remotes/s3",
+			`{"remote_name":"store","endpoint":"s3.example.com","bucket":"b","region":"r","access_key":"`+secret+
+				`","secret_key":"`+secret+`"}`)
 
 		r := e.mustSend("GET", "/v1/sos-report/download", "")
 		if !strings.Contains(r.header.Get("Content-Disposition"), "filename=sos_") {
 			t.Errorf("Content-Disposition = %q", r.header.Get("Content-Disposition"))
 		}
 		files := unpack(t, r.body)
-		for _, want := range []string{"query-params", "_Controller/node-list.json", "_Controller/dbexport.json", "_Controller/linstorInfo", "n1/extTools", "n1/drbd.d/old.res", "n2/extTools"} {
+		for _, want := range []string{"query-params", "_Controller/node-list.json", "_Controller/dbexport.json",
+			"_Controller/linstorInfo", "n1/extTools", "n1/drbd.d/old.res", "n2/extTools"} {
 			if files[want] == "" {
 				t.Errorf("the report is missing %s", want)
 			}
 		}
 		for name, text := range files {
-			if strings.Contains(text, secret) || strings.Contains(text, base64.StdEncoding.EncodeToString([]byte(secret))) {
+			if strings.Contains(text, secret) ||
+				strings.Contains(text, base64.StdEncoding.EncodeToString([]byte(secret))) {
 				t.Errorf("%s contains a secret: %s", name, text)
 			}
 		}
@@ -104,7 +113,8 @@ func TestSupportReportHasNoSecrets(t *testing.T) {
 // overwrites an existing file.
 func TestDatabaseBackup(t *testing.T) {
 	run(t, 1, func(e *env) {
-		file := e.mustSend("POST", "/v1/controller/backup/db", `{"backup_name":"before-upgrade"}`).wantStatus(http.StatusCreated).first().ObjRefs["path"]
+		file := e.mustSend("POST", "/v1/controller/backup/db", `{"backup_name":"before-upgrade"}`).
+			wantStatus(http.StatusCreated).first().ObjRefs["path"]
 		data, err := os.ReadFile(file)
 		info, err2 := os.Stat(file)
 		if err := errors.Join(err, err2); err != nil {
@@ -119,8 +129,10 @@ func TestDatabaseBackup(t *testing.T) {
 		if !complete || info.Mode().Perm() != 0o600 || path.Base(file) != "before-upgrade.json" {
 			t.Errorf("%s %v: %v, %d records", file, info.Mode(), err, len(doc.Records))
 		}
-		e.send("POST", "/v1/controller/backup/db", `{"backup_name":"before-upgrade"}`).wantError(500, v1.FailInvalidRequest, "before-upgrade")
-		e.send("POST", "/v1/controller/backup/db", `{"backup_name":"../../etc/passwd"}`).wantError(500, v1.FailInvalidRequest, "backup_name")
+		e.send("POST", "/v1/controller/backup/db", `{"backup_name":"before-upgrade"}`).
+			wantError(500, v1.FailInvalidRequest, "before-upgrade")
+		e.send("POST", "/v1/controller/backup/db", `{"backup_name":"../../etc/passwd"}`).
+			wantError(500, v1.FailInvalidRequest, "backup_name")
 		e.mustSend("POST", "/v1/controller/database/export", "").wantStatus(http.StatusCreated)
 	}, withControllerDir)
 }
@@ -132,23 +144,31 @@ func TestReactorExec(t *testing.T) {
 		m := e.Node("n1").Machine
 		simhost.NewServices(m, simhost.NewServiceTracker())
 		m.MakeDir("/etc/drbd-reactor.d")
-		if err := m.WriteFile(t.Context(), hostio.File{Path: file, Data: []byte("[[promoter]]\n[promoter.resources.web]\nstart = [\"web.service\"]\n")}); err != nil {
+		if err := m.WriteFile(t.Context(), hostio.File{
+			Path: file,
+			Data: []byte("[[promoter]]\n[promoter.resources.web]\nstart = [\"web.service\"]\n"),
+		}); err != nil {
 			t.Fatal(err)
 		}
 		e.stopSatellite("n2")
-		got := decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/status", `{"nodes":["n1","n2"]}`))
+		got := decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/status",
+			`{"nodes":["n1","n2"]}`))
 		offlineFailed := len(got) == 2 && got[1].ExitCode != 0 && got[1].StderrUtf8 != ""
 		if !offlineFailed || !strings.Contains(got[0].StdoutUtf8, `"drbd_resource":"web"`) {
 			t.Errorf("%+v", got)
 		}
-		got = decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/disable", `{"nodes":["n1"],"config":"web"}`))
+		got = decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/disable",
+			`{"nodes":["n1"],"config":"web"}`))
 		if got[0].ExitCode != 0 || e.content("n1", file) != "-" || e.content("n1", file+".disabled") == "-" {
 			t.Errorf("%+v", got)
 		}
-		if got = decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/enable", `{"nodes":["n1"],"config":"--force"}`)); got[0].ExitCode == 0 {
+		if got = decode[[]v1.ReactorExecResponse](e.mustSend("POST", "/v1/nodes/exec/drbd-reactorctl/enable",
+			`{"nodes":["n1"],"config":"--force"}`)); got[0].ExitCode == 0 {
 			t.Errorf("an option was accepted as a configuration name: %+v", got)
 		}
-		e.send("POST", "/v1/nodes/exec/drbd-reactorctl/rm", `{"nodes":["n1"],"config":"web"}`).wantError(500, v1.FailInvalidRequest, "rm")
-		e.send("POST", "/v1/nodes/exec/drbd-reactorctl/enable", `{"nodes":[],"config":"web"}`).wantError(500, v1.FailInvalidRequest, "nodes")
+		e.send("POST", "/v1/nodes/exec/drbd-reactorctl/rm", `{"nodes":["n1"],"config":"web"}`).
+			wantError(500, v1.FailInvalidRequest, "rm")
+		e.send("POST", "/v1/nodes/exec/drbd-reactorctl/enable", `{"nodes":[],"config":"web"}`).
+			wantError(500, v1.FailInvalidRequest, "nodes")
 	})
 }

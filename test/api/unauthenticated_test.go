@@ -33,7 +33,8 @@ func TestNodeWithoutTLSIsReported(t *testing.T) {
 		}
 		_, body := e.Call("GET", "/health?verbose", nil)
 		// The API of the test cluster requires no authentication.
-		if text := string(body); !strings.Contains(text, "satellites without TLS: 1;") || !strings.Contains(text, "access.mode is open") || strings.Contains(text, "n2") {
+		if text := string(body); !strings.Contains(text, "satellites without TLS: 1;") ||
+			!strings.Contains(text, "access.mode is open") || strings.Contains(text, "n2") {
 			t.Errorf("verbose health = %q", text)
 		}
 		if status, body := e.Call("GET", "/health", nil); status != 200 || len(body) > 0 {

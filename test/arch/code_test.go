@@ -22,7 +22,8 @@ func TestPureCode(t *testing.T) {
 				t.Errorf("%s:%d: a goroutine in a pure package; let the caller start it", s.path, s.line(n))
 			case *ast.SelectorExpr:
 				if x, ok := n.X.(*ast.Ident); ok && x.Name == "time" && slices.Contains(clock, n.Sel.Name) {
-					t.Errorf("%s:%d: time.%s in a pure package; take the time as an argument", s.path, s.line(n), n.Sel.Name)
+					t.Errorf("%s:%d: time.%s in a pure package; take the time as an argument",
+						s.path, s.line(n), n.Sel.Name)
 				}
 			}
 			return true
@@ -237,7 +238,8 @@ func TestExportedDocs(t *testing.T) {
 		n += len(names)
 	}
 	if share := 1 - float64(n)/float64(all); share < minDocumented {
-		t.Errorf("%.1f %% of %d exported names have a comment; at least %.0f %% must", share*100, all, minDocumented*100)
+		t.Errorf("%.1f %% of %d exported names have a comment; at least %.0f %% must",
+			share*100, all, minDocumented*100)
 		for dir, names := range missing {
 			slices.Sort(names)
 			t.Logf("%s: %s", dir, strings.Join(names, " "))

@@ -153,9 +153,10 @@ func satelliteRules() []importRule {
 	}, {
 		reason:   "layers are used through the interface of package layer",
 		packages: []string{satellite + "..."},
-		except:   []string{satellite + "layer/...", satellite + "drbdmetrics", satellite + "promoter", satellite + "server"},
-		banned:   []string{satellite + "layer/*"},
-		fix:      "extend the interface, or move the code to internal/shared/drbd",
+		except: []string{satellite + "layer/...", satellite + "drbdmetrics", satellite + "promoter",
+			satellite + "server"},
+		banned: []string{satellite + "layer/*"},
+		fix:    "extend the interface, or move the code to internal/shared/drbd",
 	}, {
 		reason:   "the agent depends on interfaces only",
 		packages: []string{satellite + "agent"},
@@ -198,7 +199,8 @@ func TestKubernetesPart(t *testing.T) {
 		for _, i := range s.file.Imports {
 			path := strings.Trim(i.Path.Value, `"`)
 			if inModule(path) && !matches(strings.TrimPrefix(path, module+"/"), "k8s/...", "client", "api/v1") {
-				t.Errorf("%s:%d: imports %s; the Kubernetes components must use package client", s.path, s.line(i), path)
+				t.Errorf("%s:%d: imports %s; the Kubernetes components must use package client",
+					s.path, s.line(i), path)
 			}
 		}
 	}
@@ -211,7 +213,10 @@ func TestKubernetesPart(t *testing.T) {
 // audit and replace.
 func TestRestrictedImports(t *testing.T) {
 	importers := map[string][]string{
-		"os/exec":                              {satellite + "oshost", controller + "admin", controller + "adopt/linstordb", controller + "satlink/special", "internal/cli/all", "packaging", "test/..."},
+		"os/exec": {
+			satellite + "oshost", controller + "admin", controller + "adopt/linstordb", controller + "satlink/special",
+			"internal/cli/all", "packaging", "test/...",
+		},
 		"database/sql":                         {controller + "store/sqlite", controller + "store/sqldb"},
 		"modernc.org/sqlite":                   {controller + "store/sqlite"},
 		"github.com/jackc/pgx/...":             {controller + "store/sqldb"},
@@ -233,7 +238,8 @@ func TestRestrictedImports(t *testing.T) {
 		for _, i := range p.Imports {
 			for dependency, allowed := range importers {
 				if matches(i, dependency) && !matches(p.name(), allowed...) {
-					t.Errorf("%s imports %s, which is restricted to %v; use one of those packages", p.name(), i, allowed)
+					t.Errorf("%s imports %s, which is restricted to %v; use one of those packages",
+						p.name(), i, allowed)
 				}
 			}
 		}
@@ -262,11 +268,16 @@ func TestObjectsHaveRoutes(t *testing.T) {
 // TestBinaryDependencies keeps large or dangerous packages out of binaries that do not need them.
 func TestBinaryDependencies(t *testing.T) {
 	tests := map[string][]string{
-		"cmd/holdfast": {module + "/internal/controller/engine", module + "/internal/satellite/agent", module + "/internal/shared/model", module + "/internal/controller/store/...",
+		"cmd/holdfast": {module + "/internal/controller/engine", module + "/internal/satellite/agent",
+			module + "/internal/shared/model", module + "/internal/controller/store/...",
 			"modernc.org/...", "database/sql", "github.com/prometheus/..."},
-		"cmd/holdfast-satellite": {module + "/internal/controller/engine", module + "/internal/controller/api/rest", module + "/internal/controller/store/...", module + "/test/simhost",
-			module + "/internal/controller/api/routes/...", module + "/internal/controller/domain/...", module + "/internal/controller/workflow/...", module + "/internal/controller/status/...", "modernc.org/...", "database/sql", "github.com/prometheus/...", "testing"},
-		"cmd/holdfast-controller": {module + "/internal/satellite/agent", module + "/internal/satellite/oshost", module + "/internal/satellite/provider/*", module + "/internal/satellite/layer/*",
+		"cmd/holdfast-satellite": {module + "/internal/controller/engine", module + "/internal/controller/api/rest",
+			module + "/internal/controller/store/...", module + "/test/simhost",
+			module + "/internal/controller/api/routes/...", module + "/internal/controller/domain/...",
+			module + "/internal/controller/workflow/...", module + "/internal/controller/status/...", "modernc.org/...",
+			"database/sql", "github.com/prometheus/...", "testing"},
+		"cmd/holdfast-controller": {module + "/internal/satellite/agent", module + "/internal/satellite/oshost",
+			module + "/internal/satellite/provider/*", module + "/internal/satellite/layer/*",
 			module + "/test/simhost", "testing"},
 	}
 	for _, p := range packages(t) {

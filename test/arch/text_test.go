@@ -14,10 +14,11 @@ import (
 func TestTexts(t *testing.T) {
 	// The patterns are concatenated so that this file does not match itself.
 	patterns := map[string]*regexp.Regexp{
-		"a path on a developer's machine": regexp.MustCompile(`(^|[^A-Za-z0-9._/<-])/(wor` + `k|tmp/brie` + `f|Use` + `rs)/[A-Za-z.]|/hom` + `e/[a-z]+/`),
-		"a private key":                   regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE ` + `KEY-----`),
-		"a marker for unfinished work":    regexp.MustCompile(`\b(TOD` + `O|FIX` + `ME|XX` + `X)\b`),
-		"a merge conflict marker":         regexp.MustCompile(`(?m)^(<<<<<<<|>>>>>>>) `),
+		"a path on a developer's machine": regexp.MustCompile(`(^|[^A-Za-z0-9._/<-])/(wor` + `k|tmp/brie` + `f|Use` +
+			`rs)/[A-Za-z.]|/hom` + `e/[a-z]+/`),
+		"a private key":                regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE ` + `KEY-----`),
+		"a marker for unfinished work": regexp.MustCompile(`\b(TOD` + `O|FIX` + `ME|XX` + `X)\b`),
+		"a merge conflict marker":      regexp.MustCompile(`(?m)^(<<<<<<<|>>>>>>>) `),
 	}
 	for w := range strings.SplitSeq(os.Getenv("HOLDFAST_BANNED_WORDS"), ",") {
 		if w = strings.TrimSpace(w); w != "" {

@@ -71,7 +71,8 @@ func (b *bench) view() {
 				fatal{}.Fatalf("the view responded with status %d", w.Code)
 			}
 		}
-		b.add(m.what, "< "+m.limit.String(), fmt.Sprintf("%s (%d KiB)", median(took).Round(time.Millisecond/10), size/1024), median(took) < m.limit)
+		b.add(m.what, "< "+m.limit.String(), fmt.Sprintf("%s (%d KiB)",
+			median(took).Round(time.Millisecond/10), size/1024), median(took) < m.limit)
 	}
 }
 
@@ -80,7 +81,8 @@ func (b *bench) restart() {
 	c, done := newCluster(1)
 	defer done()
 	one := v1.FlexInt(1)
-	c.Must("PUT", "/v1/resource-groups/grp", v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one}})
+	c.Must("PUT", "/v1/resource-groups/grp",
+		v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one}})
 	spawnMany(c, load{prefix: "s", spawns: 1500, inFlight: 64})
 	var took []time.Duration
 	commands := 0
@@ -96,6 +98,7 @@ func (b *bench) restart() {
 		took = append(took, time.Since(t))
 		commands = len(n.Machine.Commands())
 	}
-	b.add("satellite restart, 1 500 unchanged resources", "< 5 s, constant cmds", fmt.Sprintf("%s, %d commands", median(took).Round(time.Millisecond), commands),
+	b.add("satellite restart, 1 500 unchanged resources", "< 5 s, constant cmds", fmt.Sprintf("%s, %d commands",
+		median(took).Round(time.Millisecond), commands),
 		median(took) < 5*time.Second && commands < 50)
 }

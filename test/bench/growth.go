@@ -47,7 +47,8 @@ func (b *bench) measureSize(definitions int) {
 	peak := memory(c.pid, "VmHWM")
 	before := c.idleMemory()
 	replicas := fmt.Sprintf("%d 000 resources: ", definitions*3/1000)
-	b.add(replicas+"start", "< "+limit(time.Second, 3*time.Second).String(), c.took.Round(time.Millisecond).String(), c.took < limit(time.Second, 3*time.Second))
+	b.add(replicas+"start", "< "+limit(time.Second, 3*time.Second).String(), c.took.Round(time.Millisecond).String(),
+		c.took < limit(time.Second, 3*time.Second))
 	b.add("  peak resident memory during startup", "< 600 MB", fmt.Sprintf("%d MB", peak/1000), peak < 600_000)
 	b.add("  resident memory when idle", "< 600 MB", fmt.Sprintf("%d MB", before/1000), before < 600_000)
 	for _, m := range []struct {
@@ -72,12 +73,14 @@ func (b *bench) measureSize(definitions int) {
 			}
 			took = append(took, time.Since(t))
 		}
-		b.add("  "+m.what, "< "+m.limit.String(), median(took).Round(time.Millisecond/100).String(), median(took) < m.limit)
+		b.add("  "+m.what, "< "+m.limit.String(), median(took).Round(time.Millisecond/100).String(),
+			median(took) < m.limit)
 	}
 	more := memory(c.pid, "VmHWM") - before
 	if small {
 		// A small heap is deliberately collected rarely; see server.TuneGC.
-		b.add("  peak resident memory while listing", "< 300 MB", fmt.Sprintf("%d MB", (before+more)/1000), before+more < 300_000)
+		b.add("  peak resident memory while listing", "< 300 MB", fmt.Sprintf("%d MB", (before+more)/1000),
+			before+more < 300_000)
 	} else {
 		b.add("  peak memory while listing, above idle", "< 50 MB", fmt.Sprintf("%d MB", more/1000), more < 50_000)
 	}
@@ -111,7 +114,8 @@ func (c started) changes(count, inFlight int) (perSecond float64, took []time.Du
 	for i := range count {
 		g.Go(func() error {
 			defer func(t time.Time) { took[i] = time.Since(t) }(time.Now())
-			r, err := http.NewRequest(http.MethodPut, fmt.Sprintf("%s/v1/resource-definitions/rsc%05d?wait=false", c.url, i), strings.NewReader(body))
+			r, err := http.NewRequest(http.MethodPut, fmt.Sprintf("%s/v1/resource-definitions/rsc%05d?wait=false",
+				c.url, i), strings.NewReader(body))
 			if err != nil {
 				return err
 			}

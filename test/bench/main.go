@@ -65,7 +65,8 @@ func main() {
 	only := ""
 	flag.StringVar(&b.bin, "bin", "bin", "directory of the binaries")
 	flag.IntVar(&b.runs, "runs", 5, "number of runs of each measurement; the median is reported")
-	flag.StringVar(&only, "only", "", "run one measurement: start, growth, closed, paced, stored, replicated, view, restart, cli, idle")
+	flag.StringVar(&only, "only", "",
+		"run one measurement: start, growth, closed, paced, stored, replicated, view, restart, cli, idle")
 	var profiling profiles
 	flag.StringVar(&profiling.cpu, "cpuprofile", "", "write a CPU profile of the measurements to a file")
 	flag.StringVar(&profiling.memory, "memprofile", "", "write an allocation profile of the measurements to a file")
@@ -74,12 +75,14 @@ func main() {
 	defer profiling.start()()
 	// Use the controller's garbage collector settings.
 	ctrlserver.TuneGC()
-	fmt.Printf("%d processors, shared by the controller and all simulated nodes; medians of %d runs\n", runtime.GOMAXPROCS(0), b.runs)
+	fmt.Printf("%d processors, shared by the controller and all simulated nodes; medians of %d runs\n",
+		runtime.GOMAXPROCS(0), b.runs)
 	fmt.Printf("%-4s  %-62s %-22s %s\n", "", "measurement", "target", "median")
 	for _, m := range []struct {
 		name string
 		run  func()
-	}{{"start", b.start}, {"growth", b.growth}, {"closed", b.closed}, {"paced", b.paced}, {"stored", b.stored}, {"replicated", b.replicated}, {"view", b.view}, {"restart", b.restart}, {"cli", b.cli}, {"idle", b.idle}} {
+	}{{"start", b.start}, {"growth", b.growth}, {"closed", b.closed}, {"paced", b.paced}, {"stored", b.stored},
+		{"replicated", b.replicated}, {"view", b.view}, {"restart", b.restart}, {"cli", b.cli}, {"idle", b.idle}} {
 		if only == "" || only == m.name {
 			m.run()
 		}

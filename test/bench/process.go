@@ -54,15 +54,30 @@ func fillStore(ctx context.Context, db store.Store, definitions, replicas int) {
 	tx := w.Begin(model.Env{Now: time.Now(), NewUUID: uuid.NewString})
 	for i := range nodes {
 		tx.PutNode(&model.Node{Name: fmt.Sprintf("n%03d", i), UUID: uuid.NewString(), Type: model.NodeAuxiliary})
-		tx.PutPool(&model.Pool{Node: fmt.Sprintf("n%03d", i), Name: "pool", UUID: uuid.NewString(), Kind: v1.ProviderKindFileThin})
+		tx.PutPool(&model.Pool{
+			Node: fmt.Sprintf("n%03d", i),
+			Name: "pool",
+			UUID: uuid.NewString(),
+			Kind: v1.ProviderKindFileThin,
+		})
 	}
 	for d := range definitions {
 		name := fmt.Sprintf("rsc%05d", d)
-		tx.PutDefinition(&model.Definition{Name: name, UUID: uuid.NewString(), Group: "grp", Stack: []v1.LayerType{"STORAGE"},
-			Volumes: []model.VolumeDefinition{{UUID: uuid.NewString(), SizeKiB: 1 << 20, Minor: -1}}})
+		tx.PutDefinition(&model.Definition{
+			Name:    name,
+			UUID:    uuid.NewString(),
+			Group:   "grp",
+			Stack:   []v1.LayerType{"STORAGE"},
+			Volumes: []model.VolumeDefinition{{UUID: uuid.NewString(), SizeKiB: 1 << 20, Minor: -1}},
+		})
 		for r := range replicas {
-			tx.PutResource(&model.Resource{Definition: name, Node: fmt.Sprintf("n%03d", (d+r*33)%nodes), UUID: uuid.NewString(),
-				Stack: []v1.LayerType{"STORAGE"}, Volumes: []model.Volume{{UUID: uuid.NewString(), Pool: "pool"}}})
+			tx.PutResource(&model.Resource{
+				Definition: name,
+				Node:       fmt.Sprintf("n%03d", (d+r*33)%nodes),
+				UUID:       uuid.NewString(),
+				Stack:      []v1.LayerType{"STORAGE"},
+				Volumes:    []model.Volume{{UUID: uuid.NewString(), Pool: "pool"}},
+			})
 		}
 	}
 	changes, err := tx.Changes()
@@ -127,7 +142,8 @@ func (b *bench) start() {
 		mem = rss(c.pid)
 		c.stop()
 	}
-	b.add("controller start to first response, 10 000 RDs / 30 000 resources", "< 1 s", median(took).Round(time.Millisecond).String(), median(took) < time.Second)
+	b.add("controller start to first response, 10 000 RDs / 30 000 resources", "< 1 s",
+		median(took).Round(time.Millisecond).String(), median(took) < time.Second)
 	b.add("  resident memory at that point", "< 200 MB", fmt.Sprintf("%d MB", mem/1000), mem < 200000)
 }
 
@@ -144,7 +160,8 @@ type started struct {
 func (b *bench) controller(dir, path, last string, dbKeys ...string) started {
 	port := freePort()
 	conf := filepath.Join(dir, "linstor.toml")
-	toml := fmt.Sprintf("[http]\nport = %d\nlisten_addr = \"127.0.0.1\"\n[db]\npath = %q\n%s\n[access]\nmode = \"open\"\ntoken_file = \"\"\n", port, path, strings.Join(dbKeys, "\n"))
+	toml := fmt.Sprintf("[http]\nport = %d\nlisten_addr = \"127.0.0.1\"\n[db]\npath = %q\n%s\n[access]\n"+
+		"mode = \"open\"\ntoken_file = \"\"\n", port, path, strings.Join(dbKeys, "\n"))
 	if err := os.WriteFile(conf, []byte(toml), 0o600); err != nil {
 		fatal{}.Fatalf("write the configuration: %v", err)
 	}
@@ -178,7 +195,8 @@ func (b *bench) cli() {
 		}
 		took = append(took, time.Since(t))
 	}
-	b.add("CLI start (holdfast --version)", "< 30 ms", median(took).Round(100*time.Microsecond).String(), median(took) < 30*time.Millisecond)
+	b.add("CLI start (holdfast --version)", "< 30 ms", median(took).Round(100*time.Microsecond).String(),
+		median(took) < 30*time.Millisecond)
 }
 
 // idle measures the memory use of an idle satellite.
@@ -189,7 +207,8 @@ func (b *bench) idle() {
 	}
 	defer os.RemoveAll(dir)
 	port := freePort()
-	cmd, stop := b.daemon("holdfast-satellite", "-c", dir, "--logs", dir, "--bind-address", "127.0.0.1", "--port", strconv.Itoa(port))
+	cmd, stop := b.daemon("holdfast-satellite", "-c", dir, "--logs", dir, "--bind-address", "127.0.0.1", "--port",
+		strconv.Itoa(port))
 	defer stop()
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))

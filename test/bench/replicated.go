@@ -24,7 +24,10 @@ func threeReplicated() (*cluster.Cluster, []string) {
 		c.Register(n)
 	}
 	three := v1.FlexInt(3)
-	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "three", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
+	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+		Name:         "three",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three},
+	})
 	return c, nodes
 }
 
@@ -42,7 +45,10 @@ func commands(c *cluster.Cluster, nodes []string, f func()) int {
 }
 
 func spawnReplicated(c *cluster.Cluster, name string) {
-	c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{1 << 20}})
+	c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{
+		ResourceDefinitionName: name,
+		VolumeSizes:            []int64{1 << 20},
+	})
 	awaitUpToDate(c, name)
 }
 
@@ -78,9 +84,12 @@ func (b *bench) replicated() {
 	}{
 		{"three-replica DRBD spawn", func() { spawnReplicated(c, "data") }},
 		{"  resize", func() {
-			c.Must("PUT", "/v1/resource-definitions/data/volume-definitions/0", v1.VolumeDefinitionModify{SizeKiB: &size})
+			c.Must("PUT", "/v1/resource-definitions/data/volume-definitions/0",
+				v1.VolumeDefinitionModify{SizeKiB: &size})
 		}},
-		{"  toggle to diskless", func() { c.Must("PUT", "/v1/resource-definitions/data/resources/n3/toggle-disk/diskless", nil) }},
+		{"  toggle to diskless", func() {
+			c.Must("PUT", "/v1/resource-definitions/data/resources/n3/toggle-disk/diskless", nil)
+		}},
 		{"  delete", func() { c.Must("DELETE", "/v1/resource-definitions/data", nil) }},
 	} {
 		b.add(op.what+": commands of the busiest node", "-", fmt.Sprint(commands(c, nodes, op.run)), true)
@@ -98,5 +107,6 @@ func (b *bench) replicated() {
 		})
 		took = append(took, time.Since(begin))
 	}
-	b.add("20 three-replica DRBD spawns at once, all UpToDate", "-", fmt.Sprintf("%s, %d commands per node", median(took).Round(time.Millisecond), most), true)
+	b.add("20 three-replica DRBD spawns at once, all UpToDate", "-", fmt.Sprintf("%s, %d commands per node",
+		median(took).Round(time.Millisecond), most), true)
 }

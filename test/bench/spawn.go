@@ -54,7 +54,10 @@ func spawnMany(c *cluster.Cluster, l load) outcome {
 					due = time.Now()
 				}
 				c.Must("POST", "/v1/resource-groups/grp/spawn"+l.query,
-					v1.ResourceGroupSpawn{ResourceDefinitionName: fmt.Sprintf("%s%05d", l.prefix, j.number), VolumeSizes: []int64{1 << 20}})
+					v1.ResourceGroupSpawn{
+						ResourceDefinitionName: fmt.Sprintf("%s%05d", l.prefix, j.number),
+						VolumeSizes:            []int64{1 << 20},
+					})
 				mu.Lock()
 				out.took = append(out.took, time.Since(due))
 				mu.Unlock()
@@ -119,7 +122,8 @@ func (m medians) String() string {
 // closed measures three-replica spawns in a closed loop.
 func (b *bench) closed() {
 	m := b.spawns(load{prefix: "r", spawns: 1000, inFlight: 16})
-	b.add("1 000 three-replica spawns on 100 satellites, 16 in flight", "≥ 300/s", fmt.Sprintf("%.0f/s", m.perSecond), m.perSecond >= 300)
+	b.add("1 000 three-replica spawns on 100 satellites, 16 in flight", "≥ 300/s", fmt.Sprintf("%.0f/s", m.perSecond),
+		m.perSecond >= 300)
 	b.add("  latency in that closed loop, until deployed", "p99 < 20 ms", m.String(), m.p99 < 20*time.Millisecond)
 }
 

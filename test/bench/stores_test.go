@@ -20,7 +20,8 @@ func BenchmarkStores(b *testing.B) {
 	log := slog.New(slog.DiscardHandler)
 	server := func(b *testing.B, s *dbserver.Server, url, user, password string) {
 		from := store.Source{URL: fmt.Sprintf(url, s.Addr), User: user, Password: password}
-		measureStore(b, all.Server(from, log), b.TempDir(), cmp.Or(s.Backend, s).Dir, fmt.Sprintf("connection_url = %q\nuser = %q\npassword = %q", from.URL, user, password))
+		measureStore(b, all.Server(from, log), b.TempDir(), cmp.Or(s.Backend, s).Dir,
+			fmt.Sprintf("connection_url = %q\nuser = %q\npassword = %q", from.URL, user, password))
 	}
 	b.Run("SQLite", func(b *testing.B) {
 		dir := b.TempDir()
@@ -38,7 +39,8 @@ func BenchmarkStores(b *testing.B) {
 		server(b, dbserver.Postgres(b, "-c", "fsync=on"), "jdbc:postgresql://%s/postgres", "holdfast", "secret")
 	})
 	b.Run("MariaDB", func(b *testing.B) {
-		server(b, dbserver.MariaDB(b, "--innodb-flush-log-at-trx-commit=1"), "jdbc:mariadb://%s/x?createDatabaseIfNotExist=true", "holdfast", "secret")
+		server(b, dbserver.MariaDB(b, "--innodb-flush-log-at-trx-commit=1"),
+			"jdbc:mariadb://%s/x?createDatabaseIfNotExist=true", "holdfast", "secret")
 	})
 	b.Run("etcd", func(b *testing.B) { server(b, dbserver.Etcd(b), "etcd://%s", "", "") })
 	b.Run("Kubernetes", func(b *testing.B) { server(b, dbserver.Kubernetes(b), "k8s:http://%s", "", "") })

@@ -113,7 +113,15 @@ func New(tb TB, log *slog.Logger) *Cluster {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	c := &Cluster{tb: tb, log: log, disk: mem.NewDisk(), nodes: map[string]*Node{}, Access: authn.Config{Mode: authz.Open}, Bucket: shippingtest.New(), Offers: &shippingtest.Offers{}}
+	c := &Cluster{
+		tb:     tb,
+		log:    log,
+		disk:   mem.NewDisk(),
+		nodes:  map[string]*Node{},
+		Access: authn.Config{Mode: authz.Open},
+		Bucket: shippingtest.New(),
+		Offers: &shippingtest.Offers{},
+	}
 	c.open = func() store.Store { return c.disk.Open() }
 	return c
 }
@@ -144,7 +152,12 @@ func (c *Cluster) remote(r wire.Remote) (shipping.Store, error) {
 func (c *Cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	if c.AsLinstor && strings.Contains(r.URL.Path, "/internal/backups/receive") {
 		body := `[{"ret_code":-4611686018427387904,"message":"Path '` + r.URL.Path + `' not found on server."}]`
-		return &http.Response{StatusCode: http.StatusNotFound, Body: io.NopCloser(strings.NewReader(body)), Header: http.Header{"Content-Type": {"application/json"}}, Request: r}, nil
+		return &http.Response{
+			StatusCode: http.StatusNotFound,
+			Body:       io.NopCloser(strings.NewReader(body)),
+			Header:     http.Header{"Content-Type": {"application/json"}},
+			Request:    r,
+		}, nil
 	}
 	other := c.Others[r.URL.Hostname()]
 	if other == nil || other.running() == nil {
@@ -204,11 +217,35 @@ func (n *Node) Start(log *slog.Logger) {
 	if n.cluster.Host != nil {
 		host = n.cluster.Host(n, process)
 	}
-	ag := agent.New(agent.Config{Host: host, Providers: all.Providers(), Layers: layers.Layers(), Finishers: layers.Finishers(), Log: log, Workers: 4, Rescan: n.cluster.Rescan, Freezer: n.cluster.Freezer, Disks: process, Remote: n.cluster.remote, Offer: n.cluster.Offers.Offer, Deliver: n.cluster.Offers.Deliver, StateDir: "/var/lib", Node: n.Name, Version: "test"})
+	ag := agent.New(agent.Config{
+		Host:      host,
+		Providers: all.Providers(),
+		Layers:    layers.Layers(),
+		Finishers: layers.Finishers(),
+		Log:       log,
+		Workers:   4,
+		Rescan:    n.cluster.Rescan,
+		Freezer:   n.cluster.Freezer,
+		Disks:     process,
+		Remote:    n.cluster.remote,
+		Offer:     n.cluster.Offers.Offer,
+		Deliver:   n.cluster.Offers.Deliver,
+		StateDir:  "/var/lib",
+		Node:      n.Name,
+		Version:   "test",
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { ag.Run(ctx) })
-	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: host, Node: n.Name, StateDir: "/var/lib", ExtFileDirs: n.cluster.ExtFileDirs}, ag, nil)
+	svc := satserver.NewService(satserver.Config{
+		Log:         log,
+		Level:       new(slog.LevelVar),
+		Version:     "test",
+		Host:        host,
+		Node:        n.Name,
+		StateDir:    "/var/lib",
+		ExtFileDirs: n.cluster.ExtFileDirs,
+	}, ag, nil)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.peer, n.agent, n.process = &direct{Peer: svc, ctx: ctx}, ag, process
@@ -267,8 +304,16 @@ func Get[T any](f Fixture, path string) T {
 func (c *Cluster) Register(name string) {
 	c.tb.Helper()
 	port := v1.FlexInt(3366)
-	c.Must("POST", "/v1/nodes", v1.Node{Name: name, Type: "satellite",
-		NetInterfaces: []v1.NetInterface{{Name: "default", Address: c.nodes[name].Address, SatellitePort: &port, SatelliteEncryptionType: "plain"}}})
+	c.Must("POST", "/v1/nodes", v1.Node{
+		Name: name,
+		Type: "satellite",
+		NetInterfaces: []v1.NetInterface{{
+			Name:                    "default",
+			Address:                 c.nodes[name].Address,
+			SatellitePort:           &port,
+			SatelliteEncryptionType: "plain",
+		}},
+	})
 	c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "pool",
 		ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/pool"}})
 }

@@ -30,8 +30,19 @@ func (c *Cluster) StartController() {
 	// A lease expires within seconds, so a controller that waits this long would wait forever.
 	timeout := time.AfterFunc(10*time.Minute, stop)
 	defer timeout.Stop()
-	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{Open: func(context.Context) (store.Store, error) { return c.open(), nil }, Wait: 30 * time.Second, Log: c.log,
-		Version: v1.ControllerVersion{Version: "test", RestAPIVersion: "1.28.0"}, Dial: c.dial, Remote: c.remote, Clusters: c, Access: c.Access, LogDir: c.Dir, BackupDir: c.Dir, Export: c.Export})
+	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{
+		Open:      func(context.Context) (store.Store, error) { return c.open(), nil },
+		Wait:      30 * time.Second,
+		Log:       c.log,
+		Version:   v1.ControllerVersion{Version: "test", RestAPIVersion: "1.28.0"},
+		Dial:      c.dial,
+		Remote:    c.remote,
+		Clusters:  c,
+		Access:    c.Access,
+		LogDir:    c.Dir,
+		BackupDir: c.Dir,
+		Export:    c.Export,
+	})
 	if err != nil {
 		stop()
 		c.tb.Fatalf("cannot start the controller: %v", err)

@@ -223,7 +223,8 @@ func Postgres(t testing.TB, options ...string) *Server {
 		t.Fatal(err)
 	}
 	data := filepath.Join(dir, "data")
-	runCommand(t, dir, initdb, "-D", data, "-U", "holdfast", "-A", "scram-sha-256", "--pwfile", password, "--no-sync", "--locale=C", "-E", "UTF8")
+	runCommand(t, dir, initdb, "-D", data, "-U", "holdfast", "-A", "scram-sha-256", "--pwfile", password, "--no-sync",
+		"--locale=C", "-E", "UTF8")
 	argv := []string{postgres, "-D", data, "-h", "127.0.0.1", "-p", port(addr), "-k", dir, "-c", "fsync=off"}
 	return start(t, &Server{Addr: addr, Dir: dir, argv: append(argv, options...)})
 }
@@ -234,14 +235,18 @@ func MariaDB(t testing.TB, options ...string) *Server {
 	install, server := findBinary(t, "mariadb-install-db"), findBinary(t, "mariadbd")
 	dir, addr := tempDir(t), FreeAddr(t)
 	data := filepath.Join(dir, "data")
-	runCommand(t, dir, install, "--no-defaults", "--datadir="+data, "--auth-root-authentication-method=normal", "--skip-test-db", "--innodb-log-file-size=16M")
+	runCommand(t, dir, install, "--no-defaults", "--datadir="+data, "--auth-root-authentication-method=normal",
+		"--skip-test-db", "--innodb-log-file-size=16M")
 	grant := filepath.Join(dir, "grant.sql")
-	text := "CREATE USER IF NOT EXISTS holdfast@'%' IDENTIFIED BY 'secret';\nGRANT ALL ON *.* TO holdfast@'%' WITH GRANT OPTION;\n"
+	text := "CREATE USER IF NOT EXISTS holdfast@'%' IDENTIFIED BY 'secret';\n" +
+		"GRANT ALL ON *.* TO holdfast@'%' WITH GRANT OPTION;\n"
 	if err := os.WriteFile(grant, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	argv := []string{server, "--no-defaults", "--datadir=" + data, "--bind-address=127.0.0.1", "--port=" + port(addr), "--socket=" + filepath.Join(dir, "socket"),
-		"--init-file=" + grant, "--skip-name-resolve", "--innodb-log-file-size=16M", "--innodb-buffer-pool-size=32M", "--innodb-flush-log-at-trx-commit=2"}
+	argv := []string{server, "--no-defaults", "--datadir=" + data, "--bind-address=127.0.0.1", "--port=" + port(addr),
+		"--socket=" + filepath.Join(dir, "socket"),
+		"--init-file=" + grant, "--skip-name-resolve", "--innodb-log-file-size=16M", "--innodb-buffer-pool-size=32M",
+		"--innodb-flush-log-at-trx-commit=2"}
 	return start(t, &Server{Addr: addr, Dir: dir, argv: append(argv, options...)})
 }
 
@@ -251,7 +256,9 @@ func Etcd(t testing.TB, options ...string) *Server {
 	etcd := findBinary(t, "etcd")
 	dir, addr, peer := tempDir(t), FreeAddr(t), FreeAddr(t)
 	url := "http://" + addr
-	argv := []string{etcd, "--data-dir", filepath.Join(dir, "data"), "--listen-client-urls", url, "--advertise-client-urls", url,
-		"--listen-peer-urls", "http://" + peer, "--initial-advertise-peer-urls", "http://" + peer, "--initial-cluster", fmt.Sprintf("default=http://%s", peer)}
+	argv := []string{etcd, "--data-dir", filepath.Join(dir, "data"), "--listen-client-urls", url,
+		"--advertise-client-urls", url,
+		"--listen-peer-urls", "http://" + peer, "--initial-advertise-peer-urls", "http://" + peer, "--initial-cluster",
+		fmt.Sprintf("default=http://%s", peer)}
 	return start(t, &Server{Addr: addr, Dir: dir, argv: append(argv, options...)})
 }

@@ -43,10 +43,18 @@ func Kubernetes(t testing.TB) *Server {
 	}
 	proxyServer := httptest.NewServer(proxy)
 	t.Cleanup(proxyServer.Close)
-	return start(t, &Server{Addr: strings.TrimPrefix(proxyServer.URL, "http://"), Dir: dir, Backend: backend, checkReady: checkReadyz,
-		argv: []string{binary, "--etcd-servers", "http://" + backend.Addr, "--cert-dir", filepath.Join(dir, "cert"), "--bind-address", "127.0.0.1", "--secure-port", port(addr),
-			"--advertise-address", "127.0.0.1", "--service-cluster-ip-range", "10.96.0.0/16", "--service-account-issuer", "https://kubernetes.default.svc",
-			"--service-account-key-file", key, "--service-account-signing-key-file", key, "--token-auth-file", tokens, "--authorization-mode", "RBAC", "--allow-privileged"}})
+	return start(t, &Server{
+		Addr:       strings.TrimPrefix(proxyServer.URL, "http://"),
+		Dir:        dir,
+		Backend:    backend,
+		checkReady: checkReadyz,
+		argv: []string{binary, "--etcd-servers", "http://" + backend.Addr, "--cert-dir", filepath.Join(dir, "cert"),
+			"--bind-address", "127.0.0.1", "--secure-port", port(addr),
+			"--advertise-address", "127.0.0.1", "--service-cluster-ip-range", "10.96.0.0/16",
+			"--service-account-issuer", "https://kubernetes.default.svc",
+			"--service-account-key-file", key, "--service-account-signing-key-file", key, "--token-auth-file", tokens,
+			"--authorization-mode", "RBAC", "--allow-privileged"},
+	})
 }
 
 func checkReadyz(ctx context.Context, s *Server) error {

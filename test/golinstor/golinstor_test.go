@@ -71,13 +71,28 @@ func TestVolumeLifecycle(t *testing.T) {
 	clientFor, root := authenticatedCluster(t)
 	c, ctx := clientFor(root), t.Context()
 	must(t,
-		step{"group", c.ResourceGroups.Create(ctx, client.ResourceGroup{Name: "web", SelectFilter: client.AutoSelectFilter{PlaceCount: 2, StoragePool: "pool"}})},
+		step{"group", c.ResourceGroups.Create(ctx, client.ResourceGroup{
+			Name:         "web",
+			SelectFilter: client.AutoSelectFilter{PlaceCount: 2, StoragePool: "pool"},
+		})},
 		step{"volume group", c.ResourceGroups.CreateVolumeGroup(ctx, "web", client.VolumeGroup{})},
-		step{"spawn", c.ResourceGroups.Spawn(ctx, "web", client.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{65536}})},
-		step{"grow", c.ResourceDefinitions.ModifyVolumeDefinition(ctx, "data", 0, client.VolumeDefinitionModify{SizeKib: 131072})},
+		step{"spawn", c.ResourceGroups.Spawn(ctx, "web", client.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{65536},
+		})},
+		step{
+			"grow", c.ResourceDefinitions.ModifyVolumeDefinition(ctx, "data", 0,
+				client.VolumeDefinitionModify{SizeKib: 131072}),
+		},
 		step{"snapshot", c.Resources.CreateSnapshot(ctx, client.Snapshot{Name: "snap", ResourceName: "data"})},
-		step{"clone", second(c.ResourceDefinitions.Clone(ctx, "data", client.ResourceDefinitionCloneRequest{Name: "copy"}))},
-		step{"store", c.KeyValueStore.CreateOrModify(ctx, "kv", client.GenericPropsModify{OverrideProps: client.OverrideProps{"a": "b"}})},
+		step{
+			"clone", second(c.ResourceDefinitions.Clone(ctx, "data",
+				client.ResourceDefinitionCloneRequest{Name: "copy"})),
+		},
+		step{
+			"store", c.KeyValueStore.CreateOrModify(ctx, "kv",
+				client.GenericPropsModify{OverrideProps: client.OverrideProps{"a": "b"}}),
+		},
 	)
 	view, err := c.Resources.GetResourceView(ctx, &client.ListOpts{Resource: []string{"data"}})
 	if err != nil || len(view) < 2 || view[0].Volumes[0].DevicePath == "" {
@@ -112,7 +127,8 @@ func TestVolumeLifecycle(t *testing.T) {
 // newToken creates a token with a role, which the client has no method for.
 func newToken(t *testing.T, root, role string) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, os.Getenv(client.ControllerUrlEnv)+"/v1/controller/auth/token",
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+		os.Getenv(client.ControllerUrlEnv)+"/v1/controller/auth/token",
 		strings.NewReader(fmt.Sprintf(`{"description":"test","role":%q}`, role)))
 	if err != nil {
 		t.Fatal(err)
@@ -140,7 +156,8 @@ func TestRoles(t *testing.T) {
 		return c.Controller.Modify(ctx, client.GenericPropsModify{OverrideProps: client.OverrideProps{"Aux/x": "1"}})
 	}
 	define := func(c *client.Client) error {
-		return c.ResourceDefinitions.Create(ctx, client.ResourceDefinitionCreate{ResourceDefinition: client.ResourceDefinition{Name: "mine"}})
+		return c.ResourceDefinitions.Create(ctx,
+			client.ResourceDefinitionCreate{ResourceDefinition: client.ResourceDefinition{Name: "mine"}})
 	}
 	for _, tt := range []struct {
 		who, token                      string
@@ -156,10 +173,12 @@ func TestRoles(t *testing.T) {
 			may bool
 			err error
 		}{
-			"see": {tt.maySee, second(c.Nodes.GetAll(ctx))}, "define": {tt.mayDefine, define(c)}, "configure": {tt.mayConfigure, change(c)},
+			"see":       {tt.maySee, second(c.Nodes.GetAll(ctx))},
+			"define":    {tt.mayDefine, define(c)},
+			"configure": {tt.mayConfigure, change(c)},
 		} {
 			var refused client.ApiCallError
-			if (got.err == nil) != got.may || !got.may && !errors.As(got.err, &refused) {
+			if (got.err == nil) != got.may || (!got.may && !errors.As(got.err, &refused)) {
 				t.Errorf("%s, %s: %v", tt.who, what, got.err)
 			}
 		}

@@ -49,7 +49,9 @@ func runFile(t *testing.T, file string, requests map[string]bool) {
 			title, rest, _ := strings.Cut(part, "\n")
 			t.Run(title, func(t *testing.T) {
 				t.Chdir(t.TempDir()) // reports are saved here
-				synctest.Test(t, func(t *testing.T) { runSection(t, file, strings.Split(rest, "\n"), line+1, requests) })
+				synctest.Test(t, func(t *testing.T) {
+					runSection(t, file, strings.Split(rest, "\n"), line+1, requests)
+				})
 			})
 		}
 		line += strings.Count(part, "\n") + 1
@@ -111,7 +113,12 @@ func startPromoters(c *cluster.Cluster, hosts []string) (end func()) {
 		m := c.Node(name).Machine
 		simhost.NewServices(m, tracker)
 		wg.Go(func() {
-			promoter.Run(ctx, promoter.Config{Host: m.Process(), Log: slog.New(slog.DiscardHandler), Node: func(context.Context) string { return name }, IsManaged: func(string) bool { return true }})
+			promoter.Run(ctx, promoter.Config{
+				Host:      m.Process(),
+				Log:       slog.New(slog.DiscardHandler),
+				Node:      func(context.Context) string { return name },
+				IsManaged: func(string) bool { return true },
+			})
 		})
 	}
 	return func() { cancel(); wg.Wait() }
@@ -137,7 +144,8 @@ func (r *reader) step(kind, text string) {
 		}
 	case ">":
 		want := regexp.MustCompile(text)
-		for wait := time.Second; !want.MatchString(r.last) && readOnly.MatchString(r.command) && wait < time.Minute; wait *= 4 {
+		for wait := time.Second; !want.MatchString(r.last) && readOnly.MatchString(r.command) &&
+			wait < time.Minute; wait *= 4 {
 			time.Sleep(wait) // simulated time
 			r.linstor(r.command)
 		}
@@ -170,7 +178,8 @@ func (r *reader) runOnHosts(where, words string) {
 		if where != "all" && where != name {
 			continue
 		}
-		if _, err := hostio.RunChecked(r.t.Context(), r.Node(name).Machine, hostio.Command(append([]string{tool, "--config", lvmFilter}, strings.Fields(args)...)...)); err != nil {
+		if _, err := hostio.RunChecked(r.t.Context(), r.Node(name).Machine,
+			hostio.Command(append([]string{tool, "--config", lvmFilter}, strings.Fields(args)...)...)); err != nil {
 			r.fail("%s: %v", name, err)
 		}
 	}
@@ -186,8 +195,14 @@ func (r *reader) linstor(command string) int {
 		words[i] = strings.Trim(words[i], "'")
 	}
 	app := &cli.App{Prog: "linstor", Version: "linstor-client 1.0.0", Commands: all.Commands(), Env: cli.Env{
-		Out: &out, Err: &out, In: strings.NewReader("# written by hand\n"), Getenv: func(string) string { return "" }, Width: 200,
-		Now: time.Now, Sleep: time.Sleep, Files: cli.Files{Root: filepath.Join(r.t.TempDir(), "none")},
+		Out:          &out,
+		Err:          &out,
+		In:           strings.NewReader("# written by hand\n"),
+		Getenv:       func(string) string { return "" },
+		Width:        200,
+		Now:          time.Now,
+		Sleep:        time.Sleep,
+		Files:        cli.Files{Root: filepath.Join(r.t.TempDir(), "none")},
 		ReadPassword: func(string) (string, error) { return "correct horse", nil },
 		Edit:         func(b []byte) ([]byte, error) { return append(b, "# written by hand\n"...), nil },
 		LookupHost:   func(string) ([]string, error) { return []string{"10.0.0.1"}, nil },

@@ -88,5 +88,6 @@ func repeat(stop <-chan struct{}, fn func(i int) (ok bool)) {
 func summarize(delays []time.Duration) string {
 	delays = slices.Sorted(slices.Values(delays))
 	inTime, _ := slices.BinarySearch(delays, failoverTarget)
-	return fmt.Sprintf("median %s, max %s, %d of %d within %s", delays[len(delays)/2], delays[len(delays)-1], inTime, len(delays), failoverTarget)
+	return fmt.Sprintf("median %s, max %s, %d of %d within %s",
+		delays[len(delays)/2], delays[len(delays)-1], inTime, len(delays), failoverTarget)
 }

@@ -78,7 +78,10 @@ func build(t testing.TB) string {
 	t.Helper()
 	bin := filepath.Join(t.TempDir(), "holdfast-controller")
 	args := []string{"build", "-o", bin}
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{
+		Key:   "-race",
+		Value: "true",
+	}) {
 		args = append(args, "-race")
 	}
 	cmd := exec.Command("go", append(args, "./cmd/holdfast-controller")...)
@@ -136,7 +139,8 @@ func (c *cluster) command(i int, input string, args ...string) string {
 func (c *cluster) configure(i int, db string) {
 	c.t.Helper()
 	dir := filepath.Join(c.dir, c.host(i))
-	settings := fmt.Sprintf("[db]\npath = %q\n%s\n[access]\nmode = \"open\"\ntoken_file = %q\n", filepath.Join(dir, "holdfast.db"), db, filepath.Join(dir, "auth.json"))
+	settings := fmt.Sprintf("[db]\npath = %q\n%s\n[access]\nmode = \"open\"\ntoken_file = %q\n",
+		filepath.Join(dir, "holdfast.db"), db, filepath.Join(dir, "auth.json"))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		c.t.Fatal(err)
 	}
@@ -155,7 +159,8 @@ func (c *cluster) startMembers() {
 	c.command(0, "", "member", "init", c.host(0)+":"+peerPort)
 	for i := range controllers {
 		if i > 0 {
-			c.command(i, c.command(0, "", "member", "add", fmt.Sprintf("host-%d", i), c.host(i)+":"+peerPort), "member", "join")
+			c.command(i, c.command(0, "", "member", "add", fmt.Sprintf("host-%d", i), c.host(i)+":"+peerPort),
+				"member", "join")
 		}
 		c.start(i)
 		c.t.Cleanup(func() { c.kill(i) })
@@ -163,7 +168,8 @@ func (c *cluster) startMembers() {
 	}
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		list := c.command(0, "", "member", "list")
-		if strings.Count(list, "https://") == controllers && !strings.Contains(list, "syncing") && !strings.Contains(list, "invited") {
+		if strings.Count(list, "https://") == controllers && !strings.Contains(list, "syncing") &&
+			!strings.Contains(list, "invited") {
 			return
 		}
 		if time.Now().After(deadline) {
@@ -228,7 +234,7 @@ func (c *cluster) post(i int, path string, body any) bool {
 	respBody, err := io.ReadAll(resp.Body)
 	// A leader that is isolated during a write cannot know the outcome.
 	inDoubt := bytes.Contains(respBody, []byte("It is not known whether the change was stored."))
-	if resp.StatusCode == http.StatusInternalServerError && !inDoubt || resp.StatusCode/100 == 4 {
+	if (resp.StatusCode == http.StatusInternalServerError && !inDoubt) || resp.StatusCode/100 == 4 {
 		c.t.Errorf("%s at %s: %s %s", path, c.host(i), resp.Status, respBody)
 	}
 	return err == nil && resp.StatusCode < 300 && !bytes.Contains(respBody, []byte(`"ret_code":-`))
@@ -255,16 +261,41 @@ func (c *cluster) startSatellites(n int) {
 		addr := dbserver.FreeAddr(c.t)
 		ready := make(chan struct{})
 		wg.Go(func() {
-			_ = satserver.Run(ctx, satserver.Config{Listen: addr, Node: name, Host: m.Process(), StateDir: filepath.Join(c.dir, name),
-				ClaimTime: time.Minute, Workers: 2, Log: slog.New(slog.DiscardHandler), Version: "test", Ready: func(string) { close(ready) }})
+			_ = satserver.Run(ctx, satserver.Config{
+				Listen:    addr,
+				Node:      name,
+				Host:      m.Process(),
+				StateDir:  filepath.Join(c.dir, name),
+				ClaimTime: time.Minute,
+				Workers:   2,
+				Log:       slog.New(slog.DiscardHandler),
+				Version:   "test",
+				Ready:     func(string) { close(ready) },
+			})
 		})
 		<-ready
 		host, port, _ := strings.Cut(addr, ":")
 		p, _ := strconv.Atoi(port)
-		c.mustPost("/v1/nodes", v1.Node{Name: name, Type: "SATELLITE", NetInterfaces: []v1.NetInterface{{Name: "default", Address: host, SatellitePort: new(v1.FlexInt(p)), SatelliteEncryptionType: "PLAIN"}}})
-		c.mustPost("/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "pool", ProviderKind: "FILE", Props: map[string]string{"StorDriver/StorPoolName": "/pool"}})
+		c.mustPost("/v1/nodes", v1.Node{
+			Name: name,
+			Type: "SATELLITE",
+			NetInterfaces: []v1.NetInterface{{
+				Name:                    "default",
+				Address:                 host,
+				SatellitePort:           new(v1.FlexInt(p)),
+				SatelliteEncryptionType: "PLAIN",
+			}},
+		})
+		c.mustPost("/v1/nodes/"+name+"/storage-pools", v1.StoragePool{
+			StoragePoolName: "pool",
+			ProviderKind:    "FILE",
+			Props:           map[string]string{"StorDriver/StorPoolName": "/pool"},
+		})
 	}
-	c.mustPost("/v1/resource-groups", v1.ResourceGroup{Name: "grp", SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1)), LayerStack: []string{"STORAGE"}}})
+	c.mustPost("/v1/resource-groups", v1.ResourceGroup{
+		Name:         "grp",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(1)), LayerStack: []string{"STORAGE"}},
+	})
 	c.mustPost("/v1/resource-groups/grp/volume-groups", v1.VolumeGroup{})
 }
 
@@ -273,8 +304,10 @@ func (c *cluster) startSatellites(n int) {
 func (c *cluster) checkInternalEndpoints() {
 	c.t.Helper()
 	for i := range controllers {
-		for _, path := range []string{"/holdfast/root-token", "//holdfast/root-token", "/holdfast/%72oot-token", "/holdfast/leader"} {
-			resp, err := http.Post(c.url(i)+path+"?root="+url.QueryEscape(`{"host":"stranger","hash":"0123"}`), "application/json", nil)
+		for _, path := range []string{"/holdfast/root-token", "//holdfast/root-token", "/holdfast/%72oot-token",
+			"/holdfast/leader"} {
+			resp, err := http.Post(c.url(i)+path+"?root="+url.QueryEscape(`{"host":"stranger","hash":"0123"}`),
+				"application/json", nil)
 			if err != nil {
 				c.t.Fatal(err)
 			}
@@ -301,7 +334,10 @@ func TestLeaderFailover(t *testing.T) {
 		clients.Go(func() {
 			repeat(stop, func(i int) bool {
 				name := fmt.Sprintf("r-%d-%d", n, i)
-				ok := c.post(n%controllers, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{4096}})
+				ok := c.post(n%controllers, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+					ResourceDefinitionName: name,
+					VolumeSizes:            []int64{4096},
+				})
 				if ok {
 					spawns.add(name)
 				}
@@ -314,7 +350,8 @@ func TestLeaderFailover(t *testing.T) {
 		clients.Go(func() {
 			repeat(stop, func(i int) bool {
 				key := fmt.Sprintf("Aux/caller-%d", n)
-				if c.post(n, "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{key: strconv.Itoa(i)}}) {
+				if c.post(n, "/v1/controller/properties",
+					v1.ControllerPropsModify{OverrideProps: map[string]string{key: strconv.Itoa(i)}}) {
 					properties.add(key)
 				}
 				return false
@@ -333,7 +370,8 @@ func TestLeaderFailover(t *testing.T) {
 		} else {
 			c.kill(i)
 		}
-		propertyDelays, spawnDelays = append(propertyDelays, c.failoverTime(&properties, died)), append(spawnDelays, c.failoverTime(&spawns, died))
+		propertyDelays, spawnDelays = append(propertyDelays, c.failoverTime(&properties, died)), append(spawnDelays,
+			c.failoverTime(&spawns, died))
 		if hangs {
 			_ = c.procs[i].Process.Signal(syscall.SIGCONT)
 		} else {
@@ -388,7 +426,9 @@ func (c *cluster) get(i int, path string) string {
 // awaitOnline waits until a satellite has reported the capacity of its pool.
 func (c *cluster) awaitOnline(i int) {
 	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(c.get(i, "/v1/view/storage-pools?storage_pools=pool"), `"total_capacity":1`); {
+	for deadline := time.Now().
+		Add(time.Minute); !strings.Contains(c.get(i, "/v1/view/storage-pools?storage_pools=pool"),
+		`"total_capacity":1`); {
 		if now := <-time.After(20 * time.Millisecond); now.After(deadline) {
 			c.dumpLogs()
 			c.t.Fatal("no satellite came online")

@@ -14,7 +14,8 @@ import (
 // PostgreSQL and back. After each move, including rejected moves, the controller must have all volumes and
 // control its satellite.
 func TestDatabaseMovesOnline(t *testing.T) {
-	postgres := fmt.Sprintf("connection_url = \"jdbc:postgresql://%s/postgres\"\nuser = \"holdfast\"\npassword = \"secret\"", dbserver.Postgres(t).Addr)
+	postgres := fmt.Sprintf("connection_url = \"jdbc:postgresql://%s/postgres\"\nuser = \"holdfast\"\n"+
+		"password = \"secret\"", dbserver.Postgres(t).Addr)
 	c := newCluster(t, "127.0.0")
 	c.client.Transport = &http.Transport{DisableKeepAlives: true}
 	c.configure(0, "")
@@ -31,13 +32,18 @@ func TestDatabaseMovesOnline(t *testing.T) {
 		{"", "db move --force", "which the controller now uses"},
 	} {
 		c.configure(0, step.db)
-		if out, err := c.controllerCmd(0, strings.Fields(step.command)...).CombinedOutput(); !strings.Contains(string(out), step.want) {
+		if out, err := c.controllerCmd(0, strings.Fields(step.command)...).
+			CombinedOutput(); !strings.Contains(string(out), step.want) {
 			c.dumpLogs()
 			t.Fatalf("%s: want %q, got %v\n%s", step.command, step.want, err, out)
 		}
 		// Do not retry: the listener must have stayed open.
 		name := fmt.Sprint("volume-", i)
-		if !c.post(0, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{4096}, DefinitionsOnly: true}) {
+		if !c.post(0, "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: name,
+			VolumeSizes:            []int64{4096},
+			DefinitionsOnly:        true,
+		}) {
 			c.dumpLogs()
 			t.Fatalf("a change was rejected after %s", step.command)
 		}
@@ -53,7 +59,8 @@ func TestDatabaseMovesOnline(t *testing.T) {
 	// PostgreSQL still has the cluster state from before the last move.
 	c.kill(0)
 	c.configure(0, postgres)
-	if out, _ := c.controllerCmd(0, "--rest-bind", "192.0.2.1:1").CombinedOutput(); !strings.Contains(string(out), "not the database that the controller used last") {
+	if out, _ := c.controllerCmd(0, "--rest-bind", "192.0.2.1:1").CombinedOutput(); !strings.Contains(string(out),
+		"not the database that the controller used last") {
 		t.Errorf("starting on the abandoned database was not rejected:\n%s", out)
 	}
 }

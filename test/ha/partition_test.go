@@ -122,7 +122,8 @@ func (c *cluster) startWriters() *writers {
 				case <-time.After(20 * time.Millisecond):
 				}
 				name := fmt.Sprintf("r-%d-%d", n, i)
-				if c.post(n%controllers, "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}) {
+				if c.post(n%controllers, "/v1/resource-definitions",
+					v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}}) {
 					w.acknowledged.add(name)
 				}
 			}
@@ -134,7 +135,8 @@ func (c *cluster) startWriters() *writers {
 // await waits for a change to be acknowledged after the given time.
 func (w *writers) await(phase string, after time.Time) {
 	w.c.t.Helper()
-	w.c.t.Logf("%s: changes resumed after %s", phase, w.c.awaitAck(&w.acknowledged, after, phase).Sub(after).Round(time.Millisecond))
+	w.c.t.Logf("%s: changes resumed after %s",
+		phase, w.c.awaitAck(&w.acknowledged, after, phase).Sub(after).Round(time.Millisecond))
 }
 
 // verify stops the clients and checks that every acknowledged change exists.

@@ -64,13 +64,16 @@ func selectedScenarios(t *testing.T) []scenario.Scenario {
 		t.Fatal("HOLDFAST_LAB_RUN is not a regular expression:", err)
 	}
 	all := scenario.All()
-	chosen := slices.DeleteFunc(slices.Clone(all), func(s scenario.Scenario) bool { return !pattern.MatchString(s.Name) })
+	chosen := slices.DeleteFunc(slices.Clone(all), func(s scenario.Scenario) bool {
+		return !pattern.MatchString(s.Name)
+	})
 	if len(chosen) == 0 {
 		var names []string
 		for _, s := range all {
 			names = append(names, s.Name)
 		}
-		t.Fatalf("HOLDFAST_LAB_RUN %q matches no scenario; available scenarios:\n%s", pattern, strings.Join(names, "\n"))
+		t.Fatalf("HOLDFAST_LAB_RUN %q matches no scenario; available scenarios:\n%s",
+			pattern, strings.Join(names, "\n"))
 	}
 	return chosen
 }
@@ -95,7 +98,8 @@ func runScenario(ctx context.Context, t *testing.T, lab *vm.Lab, s scenario.Scen
 		for _, n := range lab.Nodes() {
 			t.Logf("DRBD on %s:\n%s", n.Name(), drbdDiagnostics(ctx, n))
 			if s.Binaries {
-				t.Logf("satellite of %s:\n%s", n.Name(), n.DaemonLog(context.WithoutCancel(ctx), vm.BinarySatellite, 60))
+				t.Logf("satellite of %s:\n%s",
+					n.Name(), n.DaemonLog(context.WithoutCancel(ctx), vm.BinarySatellite, 60))
 			}
 			t.Logf("console of %s (full log: %s):\n%s", n.Name(), n.ConsoleLog(), n.ConsoleTail(15))
 		}
@@ -118,7 +122,8 @@ const diagnosticsTimeout = 20 * time.Second
 func drbdDiagnostics(ctx context.Context, n *vm.Node) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), diagnosticsTimeout)
 	defer cancel()
-	out, err := n.Shell(ctx, "test ! -d /sys/module/drbd || drbdsetup status --verbose --statistics; dmesg | grep -a drbd | tail -150")
+	out, err := n.Shell(ctx,
+		"test ! -d /sys/module/drbd || drbdsetup status --verbose --statistics; dmesg | grep -a drbd | tail -150")
 	if err != nil {
 		out += err.Error()
 	}

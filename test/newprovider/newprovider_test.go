@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	row  = `{Kind: "PAPER", Word: "paper", Backing: directory, Families: []string{"paper"}, Traits: Implemented | Thin | ZeroFilled},`
+	row = `{Kind: "PAPER", Word: "paper", Backing: directory, Families: []string{"paper"}, Traits: ` +
+		`Implemented | Thin | ZeroFilled},`
 	line = `paper.New(), `
 )
 
@@ -23,10 +24,14 @@ func TestNewProvider(t *testing.T) {
 		t.Fatal(err)
 	}
 	replacements := map[string]string{
-		filepath.Join(root, "internal/satellite/provider/paper/paper.go"): filepath.Join(root, "test/newprovider/testdata/paper.go"),
-		filepath.Join(root, "test/newprovider/newprovider_test.go"):       filepath.Join(root, "test/newprovider/testdata/paper_test.go"),
-		filepath.Join(root, "internal/shared/capability/table.go"):        insertBefore(t, root, "internal/shared/capability/table.go", "{Kind: v1.ProviderKindFileThin,", row),
-		filepath.Join(root, "internal/satellite/provider/all/all.go"):     insertBefore(t, root, "internal/satellite/provider/all/all.go", "diskless.New()", line),
+		filepath.Join(root, "internal/satellite/provider/paper/paper.go"): filepath.Join(root,
+			"test/newprovider/testdata/paper.go"),
+		filepath.Join(root, "test/newprovider/newprovider_test.go"): filepath.Join(root,
+			"test/newprovider/testdata/paper_test.go"),
+		filepath.Join(root, "internal/shared/capability/table.go"): insertBefore(t, root,
+			"internal/shared/capability/table.go", "{Kind: v1.ProviderKindFileThin,", row),
+		filepath.Join(root, "internal/satellite/provider/all/all.go"): insertBefore(t, root,
+			"internal/satellite/provider/all/all.go", "diskless.New()", line),
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replacements})
 	if err != nil {
@@ -56,7 +61,8 @@ func insertBefore(t *testing.T, root, name, at, text string) string {
 		t.Fatalf("%s has no %s", name, at)
 	}
 	if strings.Contains(text, "paper.") {
-		source = strings.Replace(source, "import (\n", "import (\n\t\"github.com/holdfast-storage/holdfast/internal/satellite/provider/paper\"\n", 1)
+		source = strings.Replace(source, "import (\n",
+			"import (\n\t\"github.com/holdfast-storage/holdfast/internal/satellite/provider/paper\"\n", 1)
 	}
 	out := filepath.Join(t.TempDir(), filepath.Base(name))
 	if err := os.WriteFile(out, []byte(source), 0o600); err != nil {

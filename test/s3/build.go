@@ -17,7 +17,8 @@ func BuildServer(ctx context.Context, dir string) (string, error) {
 		return "", fmt.Errorf("cannot find the main module: %w", err)
 	}
 	binary := filepath.Join(dir, "versitygw")
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binary, "github.com/versity/versitygw/cmd/versitygw")
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binary,
+		"github.com/versity/versitygw/cmd/versitygw")
 	cmd.Dir = filepath.Join(filepath.Dir(strings.TrimSpace(string(module))), "test", "s3", "server")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {

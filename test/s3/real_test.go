@@ -70,7 +70,8 @@ func reflinkPool(t *testing.T) string {
 		t.Skipf("cannot mount XFS: %s", out)
 	}
 	t.Cleanup(func() {
-		for line := range strings.SplitSeq(runCommand(t, "losetup", "--noheadings", "--output", "NAME,BACK-FILE"), "\n") {
+		for line := range strings.SplitSeq(runCommand(t, "losetup", "--noheadings", "--output", "NAME,BACK-FILE"),
+			"\n") {
 			if f := strings.Fields(line); len(f) > 1 && strings.HasPrefix(f[1], mnt+"/") {
 				runCommand(t, "losetup", "--detach", f[0])
 			}
@@ -83,12 +84,36 @@ func reflinkPool(t *testing.T) string {
 func newHost(t *testing.T, open func(link.Remote) (shipping.Store, error)) *host {
 	t.Helper()
 	log, osHost := slog.New(slog.DiscardHandler), oshost.New()
-	ag := agent.New(agent.Config{Host: osHost, Disks: osHost, Remote: open, StateDir: t.TempDir(), Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 2, Node: "n1", Version: "test"})
-	svc := satserver.NewService(satserver.Config{Log: log, Level: new(slog.LevelVar), Version: "test", Host: osHost, Node: "n1"}, ag, nil)
+	ag := agent.New(agent.Config{
+		Host:      osHost,
+		Disks:     osHost,
+		Remote:    open,
+		StateDir:  t.TempDir(),
+		Providers: all.Providers(),
+		Layers:    layers.Layers(),
+		Log:       log,
+		Workers:   2,
+		Node:      "n1",
+		Version:   "test",
+	})
+	svc := satserver.NewService(satserver.Config{
+		Log:     log,
+		Level:   new(slog.LevelVar),
+		Version: "test",
+		Host:    osHost,
+		Node:    "n1",
+	}, ag, nil)
 	disk := mem.NewDisk()
 	ctx, cancel := context.WithCancel(context.Background())
-	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{Open: func(context.Context) (store.Store, error) { return disk.Open(), nil }, Wait: 30 * time.Second, Log: log,
-		Version: v1.ControllerVersion{Version: "test"}, Dial: func(*model.Node) (peers.Peer, error) { return svc, nil }, Remote: open, Access: authn.Config{Mode: authz.Open}})
+	ctl, err := ctrlserver.New(ctx, ctrlserver.Config{
+		Open:    func(context.Context) (store.Store, error) { return disk.Open(), nil },
+		Wait:    30 * time.Second,
+		Log:     log,
+		Version: v1.ControllerVersion{Version: "test"},
+		Dial:    func(*model.Node) (peers.Peer, error) { return svc, nil },
+		Remote:  open,
+		Access:  authn.Config{Mode: authz.Open},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +133,7 @@ func (h *host) request(method, path string, body, out any) {
 	r := httptest.NewRequest(method, path, bytes.NewReader(data))
 	w := httptest.NewRecorder()
 	h.api.ServeHTTP(w, r)
-	if w.Code >= http.StatusBadRequest || out != nil && json.Unmarshal(w.Body.Bytes(), out) != nil {
+	if w.Code >= http.StatusBadRequest || (out != nil && json.Unmarshal(w.Body.Bytes(), out) != nil) {
 		h.t.Fatalf("%s %s returned %d: %s", method, path, w.Code, w.Body)
 	}
 }
@@ -174,15 +199,39 @@ func TestRealVolume(t *testing.T) {
 		return false
 	})
 	port := v1.FlexInt(3366)
-	h.request("POST", "/v1/nodes", v1.Node{Name: "n1", Type: "satellite", NetInterfaces: []v1.NetInterface{{Name: "default", Address: "127.0.0.1", SatellitePort: &port, SatelliteEncryptionType: "plain"}}}, nil)
-	h.request("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{StoragePoolName: "pool", ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: dir}}, nil)
+	h.request("POST", "/v1/nodes", v1.Node{
+		Name: "n1",
+		Type: "satellite",
+		NetInterfaces: []v1.NetInterface{{
+			Name:                    "default",
+			Address:                 "127.0.0.1",
+			SatellitePort:           &port,
+			SatelliteEncryptionType: "plain",
+		}},
+	}, nil)
+	h.request("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{
+		StoragePoolName: "pool",
+		ProviderKind:    v1.ProviderKindFileThin,
+		Props:           map[string]string{model.KeyPoolBacking: dir},
+	}, nil)
 	h.request("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"}, nil)
-	h.request("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "off", Endpoint: s.remote.Endpoint, Bucket: s.remote.Bucket, Region: s.remote.Region,
-		AccessKey: s.remote.AccessKey, SecretKey: s.remote.SecretKey, UsePathStyle: true}, nil)
-	h.request("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}}, nil)
-	h.request("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 64 << 10}}, nil)
-	h.request("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{{LayerList: []v1.LayerType{v1.LayerTypeStorage},
-		Resource: &v1.Resource{NodeName: "n1", Props: map[string]string{"StorPoolName": "pool"}}}}, nil)
+	h.request("POST", "/v1/remotes/s3", v1.S3Remote{
+		RemoteName:   "off",
+		Endpoint:     s.remote.Endpoint,
+		Bucket:       s.remote.Bucket,
+		Region:       s.remote.Region,
+		AccessKey:    s.remote.AccessKey,
+		SecretKey:    s.remote.SecretKey,
+		UsePathStyle: true,
+	}, nil)
+	h.request("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}}, nil)
+	h.request("POST", "/v1/resource-definitions/data/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 64 << 10}}, nil)
+	h.request("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{{
+		LayerList: []v1.LayerType{v1.LayerTypeStorage},
+		Resource:  &v1.Resource{NodeName: "n1", Props: map[string]string{"StorPoolName": "pool"}},
+	}}, nil)
 
 	want := map[string][]byte{}
 	content := make([]byte, 64<<20)
@@ -199,7 +248,11 @@ func TestRealVolume(t *testing.T) {
 	}
 	for id, data := range want {
 		name := "r" + id[len(id)-6:]
-		h.request("POST", "/v1/remotes/off/backups/restore", v1.BackupRestore{LastBackup: id, TargetRscName: name, NodeName: "n1"}, nil)
+		h.request("POST", "/v1/remotes/off/backups/restore", v1.BackupRestore{
+			LastBackup:    id,
+			TargetRscName: name,
+			NodeName:      "n1",
+		}, nil)
 		got, err := os.ReadFile(h.device(name))
 		if err != nil || !bytes.HasPrefix(got, data) {
 			t.Errorf("the data restored from %s differs from the original: %v", id, err)

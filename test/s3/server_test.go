@@ -79,7 +79,13 @@ func start(t testing.TB) *server {
 		}
 		time.Sleep(50 * time.Millisecond) // wait until it listens
 	}
-	s.remote = link.Remote{Bucket: "backups", Region: "us-east-1", AccessKey: "access", SecretKey: "secret-key", PathStyle: true}
+	s.remote = link.Remote{
+		Bucket:    "backups",
+		Region:    "us-east-1",
+		AccessKey: "access",
+		SecretKey: "secret-key",
+		PathStyle: true,
+	}
 	proxy := httptest.NewServer(s.proxy(addr))
 	t.Cleanup(proxy.Close)
 	s.remote.Endpoint = proxy.URL

@@ -46,10 +46,20 @@ func TestFaults(t *testing.T) {
 	if err := shipping.Check(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
-	v, retry := random(30<<20), shipping.RetryPolicy{MaxAttempts: 6, InitialDelay: 10 * time.Millisecond, MaxDelay: 50 * time.Millisecond}
+	v, retry := random(30<<20), shipping.RetryPolicy{
+		MaxAttempts:  6,
+		InitialDelay: 10 * time.Millisecond,
+		MaxDelay:     50 * time.Millisecond,
+	}
 	for name, f := range map[string]func(w http.ResponseWriter, r *http.Request) bool{
-		"refused":                            func(w http.ResponseWriter, _ *http.Request) bool { hangUp(w); return true },
-		"disconnect in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, 1<<20); return true },
+		"refused": func(w http.ResponseWriter, _ *http.Request) bool {
+			hangUp(w)
+			return true
+		},
+		"disconnect in the middle of a part": func(w http.ResponseWriter, r *http.Request) bool {
+			cutAfter(w, r, 1<<20)
+			return true
+		},
 		"busy": func(w http.ResponseWriter, _ *http.Request) bool {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return true
@@ -62,7 +72,10 @@ func TestFaults(t *testing.T) {
 			r.Body = io.NopCloser(io.MultiReader(iotest.OneByteReader(io.LimitReader(r.Body, 64<<10)), r.Body))
 			return false
 		},
-		"response lost": func(w http.ResponseWriter, r *http.Request) bool { cutAfter(w, r, r.ContentLength); return true },
+		"response lost": func(w http.ResponseWriter, r *http.Request) bool {
+			cutAfter(w, r, r.ContentLength)
+			return true
+		},
 		"HTML error response": func(w http.ResponseWriter, _ *http.Request) bool {
 			http.Error(w, "<html>busy</html>", http.StatusBadGateway)
 			return true
@@ -72,19 +85,24 @@ func TestFaults(t *testing.T) {
 			var count atomic.Int64
 			s.setFault(func(w http.ResponseWriter, r *http.Request) bool {
 				// Fail every third request, so that consecutive requests also succeed.
-				if isDownload := r.Method == http.MethodGet && !r.URL.Query().Has("uploads"); !isPartUpload(r) && !isDownload {
+				if isDownload := r.Method == http.MethodGet && !r.URL.Query().Has("uploads"); !isPartUpload(r) &&
+					!isDownload {
 					return false
 				}
 				return count.Add(1)%3 == 1 && f(w, r)
 			})
 			defer s.setFault(nil)
 			tx := shipping.Sender{Store: b, Retry: retry}
-			sent, err := tx.Send(t.Context(), "volume", shipping.Source{Data: bytes.NewReader(v), Extents: []shipping.Extent{{Length: int64(len(v))}}}, shipping.Progress{})
+			sent, err := tx.Send(t.Context(), "volume", shipping.Source{
+				Data:    bytes.NewReader(v),
+				Extents: []shipping.Extent{{Length: int64(len(v))}},
+			}, shipping.Progress{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			got, rx := make(image, len(v)), shipping.Receiver{Store: b, Retry: retry}
-			if err := rx.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil || !bytes.Equal(got, v) {
+			if err := rx.Receive(t.Context(), "volume", sent.Parts, got, int64(len(got)), true); err != nil ||
+				!bytes.Equal(got, v) {
 				t.Errorf("received: %v", err)
 			}
 			if remaining, err := b.ListUploads(t.Context(), ""); err != nil || len(remaining) != 0 {
@@ -125,10 +143,12 @@ func TestUnusableRemote(t *testing.T) {
 		"bucket does not exist":         func(r *link.Remote) { r.Bucket = "nope" },
 		"does not know the access key":  func(r *link.Remote) { r.AccessKey = "nope" },
 		"does not match the access key": func(r *link.Remote) { r.SecretKey = "nope" },
-		"not in the region":                func(r *link.Remote) { r.Region = "eu-central-1" },
+		"not in the region":             func(r *link.Remote) { r.Region = "eu-central-1" },
 		"connection refused":            func(r *link.Remote) { r.Endpoint = "http://127.0.0.1:1" },
-		"does not support TLS":          func(r *link.Remote) { r.Endpoint = strings.Replace(r.Endpoint, "http:", "https:", 1) },
-		"must be a host name":           func(r *link.Remote) { r.Endpoint += "/path" },
+		"does not support TLS": func(r *link.Remote) {
+			r.Endpoint = strings.Replace(r.Endpoint, "http:", "https:", 1)
+		},
+		"must be a host name": func(r *link.Remote) { r.Endpoint += "/path" },
 	} {
 		r := s.remote
 		change(&r)

@@ -112,7 +112,8 @@ func awaitCmd(ts *testscript.TestScript, neg bool, args []string) {
 		out.Reset()
 		cmd := exec.Command(lookPath(ts, args[1]), args[2:]...)
 		cmd.Dir = ts.MkAbs(".")
-		for _, k := range []string{"LS_CONTROLLERS", "HOME", "LS_CLIENT_NO_COLOR", "COLUMNS", "TZ", "LC_ALL", "GORACE", "PATH"} {
+		for _, k := range []string{"LS_CONTROLLERS", "HOME", "LS_CLIENT_NO_COLOR", "COLUMNS", "TZ", "LC_ALL",
+			"GORACE", "PATH"} {
 			cmd.Env = append(cmd.Env, k+"="+ts.Getenv(k))
 		}
 		cmd.Stdout, cmd.Stderr = &out, &out
@@ -158,6 +159,7 @@ func clusterCmd(ts *testscript.TestScript, neg bool, args []string) {
 		linstor(ts, false, []string{"node", "create", name, ts.Getenv("IP_" + name), "--port", port})
 		linstor(ts, false, []string{"storage-pool", "create", "filethin", name, "pool", "/pool"})
 	}
-	linstor(ts, false, append([]string{"resource-group", "create", "grp", "--place-count", "2", "--storage-pool", "pool"}, layers...))
+	linstor(ts, false,
+		append([]string{"resource-group", "create", "grp", "--place-count", "2", "--storage-pool", "pool"}, layers...))
 	linstor(ts, false, []string{"volume-group", "create", "grp"})
 }

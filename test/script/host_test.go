@@ -63,7 +63,12 @@ func satelliteCmd(ts *testscript.TestScript, neg bool, args []string) {
 const poolBytes = 100 << 30
 
 func (w *world) newHost(ts *testscript.TestScript, name string) *host {
-	h := &host{name: name, addr: w.address(ts, name), state: filepath.Join(w.work, "state", name), machine: simhost.NewMachine(name)}
+	h := &host{
+		name:    name,
+		addr:    w.address(ts, name),
+		state:   filepath.Join(w.work, "state", name),
+		machine: simhost.NewMachine(name),
+	}
 	h.machine.MakeDir("/pool")
 	h.machine.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: poolBytes, Reflink: true})
 	if w.network != nil {
@@ -96,8 +101,17 @@ func (h *host) start(w *world) error {
 func (h *host) tryStart(w *world) error {
 	h.machine.Restart()
 	ready, failed := make(chan struct{}), make(chan error, 1)
-	cfg := satserver.Config{Listen: h.addr, Node: h.name, Host: h.machine.Process(), StateDir: h.state, ClaimTime: timeout, Workers: 2,
-		Log: w.log.With("node", h.name), Version: "scripted", Ready: func(string) { close(ready) }}
+	cfg := satserver.Config{
+		Listen:    h.addr,
+		Node:      h.name,
+		Host:      h.machine.Process(),
+		StateDir:  h.state,
+		ClaimTime: timeout,
+		Workers:   2,
+		Log:       w.log.With("node", h.name),
+		Version:   "scripted",
+		Ready:     func(string) { close(ready) },
+	}
 	h.end = background(func(ctx context.Context) { failed <- satserver.Run(ctx, cfg) })
 	select {
 	case <-ready:
@@ -200,8 +214,11 @@ var strangerKinds = map[string]func(ctx context.Context) http.Handler{
 	},
 	// newer is a satellite that no longer supports this protocol version.
 	"newer": func(context.Context) http.Handler {
-		refusal := link.Refuse("VERSION_MISMATCH", v1.ApiCallRc{RetCode: v1.FailUnknownError,
-			Message: "The satellite speaks protocol versions 7 to 9 only.", Correction: "Update the controller."}).ErrorResponse
+		refusal := link.Refuse("VERSION_MISMATCH", v1.ApiCallRc{
+			RetCode:    v1.FailUnknownError,
+			Message:    "The satellite speaks protocol versions 7 to 9 only.",
+			Correction: "Update the controller.",
+		}).ErrorResponse
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			w.WriteHeader(http.StatusConflict)

@@ -42,7 +42,8 @@ func controllerCmd(ts *testscript.TestScript, neg bool, args []string) {
 
 // controllerArgs returns arguments that confine the controller to the script's files and address.
 func (w *world) controllerArgs() []string {
-	return []string{"-c", w.path("etc"), "--logs", w.path("log"), "--rest-bind", w.controllerAddr(), "--set", "db.path=" + w.path("holdfast.db"),
+	return []string{"-c", w.path("etc"), "--logs", w.path("log"), "--rest-bind", w.controllerAddr(), "--set",
+		"db.path=" + w.path("holdfast.db"),
 		// Scripts that test authentication override this; see access.txtar.
 		"--set", "access.mode=open", "--set", "access.token_file="}
 }
@@ -58,7 +59,8 @@ func (w *world) startController(ts *testscript.TestScript, args []string) error 
 	p := &process{log: log, ended: make(chan struct{})}
 	p.cmd = exec.Command(lookPath(ts, "holdfast-controller"), append(w.controllerArgs(), args...)...)
 	p.cmd.Dir = ts.MkAbs(".")
-	p.cmd.Env = []string{"HOME=" + w.work, "GORACE=" + ts.Getenv("GORACE"), "MASTER_PASSPHRASE=" + ts.Getenv("MASTER_PASSPHRASE")}
+	p.cmd.Env = []string{"HOME=" + w.work, "GORACE=" + ts.Getenv("GORACE"),
+		"MASTER_PASSPHRASE=" + ts.Getenv("MASTER_PASSPHRASE")}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	// Kill the controller even if the test process is killed.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -31,7 +31,14 @@ type dataTracker struct {
 }
 
 func newDataTracker(s *simulation) *dataTracker {
-	return &dataTracker{s: s, latest: map[string]string{}, quorate: map[string]bool{}, abandoned: map[string]bool{}, pendingRemovals: map[string]int{}, held: map[string]*machine{}}
+	return &dataTracker{
+		s:               s,
+		latest:          map[string]string{},
+		quorate:         map[string]bool{},
+		abandoned:       map[string]bool{},
+		pendingRemovals: map[string]int{},
+		held:            map[string]*machine{},
+	}
 }
 
 func replicaKey(definition, node string) string {
@@ -111,7 +118,7 @@ func (d *dataTracker) noteLastReplicaLoss(o op, p []string, volume int) {
 		}
 		for _, vd := range def.Volumes {
 			removed := vd.Deleting != nil || def.Deleting != nil
-			targetsReplicas := p[0] == "nodes" || len(p) > 2 && p[2] == "resources"
+			targetsReplicas := p[0] == "nodes" || (len(p) > 2 && p[2] == "resources")
 			targetsVolume := len(p) == 2 || volume == vd.Number
 			if o.method == "DELETE" && (targetsReplicas || targetsVolume) {
 				removed = removed || d.countUpToDate(w, def, vd) == 0
@@ -234,7 +241,9 @@ func (d *dataTracker) writeTo(def *model.Definition, vd model.VolumeDefinition, 
 
 // checkStaleRead fails the run if a node would let a user open a volume with stale data. Without quorum this
 // is allowed, because the two sides of a partition cannot know about each other.
-func (d *dataTracker) checkStaleRead(def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v simhost.DiskView, old, want string) {
+func (d *dataTracker) checkStaleRead(
+	def *model.Definition, vd model.VolumeDefinition, r *model.Resource, v simhost.DiskView, old, want string,
+) {
 	m := d.s.machines[r.Node]
 	if _, open := d.held[v.Path+m.Name]; open || v.Primary {
 		return // I/O on an open device is suspended, which is not visible here
@@ -243,7 +252,8 @@ func (d *dataTracker) checkStaleRead(def *model.Definition, vd model.VolumeDefin
 		return
 	}
 	if got := m.Machine.Mark(v.Path, simhost.MarkData); got != want {
-		d.s.fail("volume %d of %s is usable on %s (%+v) with stale data %q (before opening: %q), want %q; its configuration is\n%s",
+		d.s.fail("volume %d of %s is usable on %s (%+v) with stale data %q (before opening: %q), want %q; "+
+			"its configuration is\n%s",
 			vd.Number, def.Name, r.Node, v, got, old, want, m.resourceFile(def.Name))
 	}
 	_ = m.Machine.Release(v.Path)
@@ -313,7 +323,8 @@ func (d *dataTracker) checkVolume(w *model.World, def *model.Definition, vd mode
 			// The diskless node may have seen data, possibly of another volume, that only the inactive
 			// replica has.
 		case got != want && !d.s.isAnyObstructed(w, def.Name):
-			mismatches = append(mismatches, fmt.Sprintf("volume %d of %s on %s (%s) reads %q, want %q", vd.Number, def.Name, r.Node, v.Disk, got, want))
+			mismatches = append(mismatches, fmt.Sprintf("volume %d of %s on %s (%s) reads %q, want %q",
+				vd.Number, def.Name, r.Node, v.Disk, got, want))
 		case got == want && v.Disk == "UpToDate":
 			upToDate++
 		}

@@ -42,7 +42,8 @@ func (s *simulation) replicationPending(w *model.World, r *model.Resource, st *m
 		return "still migrating from " + r.Props[replica.KeyMigrateFrom]
 	case len(d.DRBD.FormerPeers) > 0 && !hasInactiveDisk(w, d.Name) && !hasInactiveMetadata(w, d.Name):
 		return fmt.Sprintf("the nodes have not forgotten the former peers %v", d.DRBD.FormerPeers)
-	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 && !s.machines[r.Node].hasMajorityQuorum(d.Name):
+	case d.Props[replica.KeyQuorum] == "majority" && len(st.Volumes) > 0 &&
+		!s.machines[r.Node].hasMajorityQuorum(d.Name):
 		return "majority quorum is not configured yet"
 	case r.DRBD.RepairRequested != nil && !hasInactiveDisk(w, d.Name): // otherwise the links are checked
 		return "it has not rejoined its peers"
@@ -50,7 +51,9 @@ func (s *simulation) replicationPending(w *model.World, r *model.Resource, st *m
 	return s.volumesPending(w, d, r, st)
 }
 
-func (s *simulation) volumesPending(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus) string {
+func (s *simulation) volumesPending(
+	w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus,
+) string {
 	for _, vd := range d.Volumes {
 		vs, ok := st.Volume(vd.Number)
 		if s.isAbandoned(vd) {
@@ -74,7 +77,8 @@ func (s *simulation) volumesPending(w *model.World, d *model.Definition, r *mode
 				return fmt.Sprintf("volume %d is %s", vd.Number, vs.DiskState)
 			}
 			// Recording a report is delayed if the database has failed.
-			if actual := s.machines[r.Node].DRBD.Inspect(d.Name, vd.Number).Disk; actual != "" && actual != vs.DiskState {
+			if actual := s.machines[r.Node].DRBD.Inspect(d.Name, vd.Number).Disk; actual != "" &&
+				actual != vs.DiskState {
 				return fmt.Sprintf("volume %d is %s, but %s was reported", vd.Number, actual, vs.DiskState)
 			}
 		}
@@ -114,7 +118,7 @@ func seesNoUpToDatePeer(st *model.ResourceStatus) bool {
 		seesUpToDate := len(st.DRBD.Links) == 0
 		for _, l := range st.DRBD.Links {
 			for _, lv := range l.Volumes {
-				seesUpToDate = seesUpToDate || lv.Number == v.Number && lv.Disk == "UpToDate"
+				seesUpToDate = seesUpToDate || (lv.Number == v.Number && lv.Disk == "UpToDate")
 			}
 		}
 		if !seesUpToDate {
@@ -154,7 +158,7 @@ func linksPending(w *model.World, r *model.Resource, st *model.ResourceStatus) s
 	mayWait := hasInactiveDisk(w, r.Definition)
 	for _, l := range st.DRBD.Links {
 		peer, ok := w.Resources.Get(r.Definition, l.Peer)
-		involvesDiskless := r.Diskless != model.Diskful || ok && peer.Diskless != model.Diskful
+		involvesDiskless := r.Diskless != model.Diskful || (ok && peer.Diskless != model.Diskful)
 		if mayWait && involvesDiskless {
 			continue
 		}
@@ -189,7 +193,9 @@ func hasInactiveDisk(w *model.World, definition string) bool {
 // hasInactiveMetadata reports whether an inactive replica may have DRBD metadata, for example because it was
 // about to get a disk. Its node forgets former peers only when the replica is reactivated.
 func hasInactiveMetadata(w *model.World, definition string) bool {
-	return slices.ContainsFunc(replica.Replicas(w, definition), func(r *model.Resource) bool { return r.Inactive && desired.HasMetadataOnNode(r) })
+	return slices.ContainsFunc(replica.Replicas(w, definition), func(r *model.Resource) bool {
+		return r.Inactive && desired.HasMetadataOnNode(r)
+	})
 }
 
 // checkReplicas checks the replication invariants of a settled state.
@@ -285,10 +291,12 @@ func (s *simulation) logReplicas() {
 		}
 		s.journal.logf("at the end: %s, props %v, volumes %+v", d.Name, d.Props, d.Volumes)
 		for r := range w.Resources.Under(d.Name) {
-			s.journal.logf("at the end: %s on %s: diskless %q, toggle %q, inactive %v, deleting %v, %+v, props %v, volumes %+v",
+			s.journal.logf("at the end: %s on %s: diskless %q, toggle %q, inactive %v, deleting %v, %+v, "+
+				"props %v, volumes %+v",
 				r.Definition, r.Node, r.Diskless, r.Toggle, r.Inactive, r.Deleting != nil, r.DRBD, r.Props, r.Volumes)
 			if st, ok := w.ResourceStatus.Get(r.Definition, r.Node); ok {
-				s.journal.logf("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v", r.Definition, r.Node, st.Progress, st.Activity, st.Problem, st.Volumes, st.DRBD)
+				s.journal.logf("at the end: %s on %s: reported %s %q %+v, volumes %+v, %+v",
+					r.Definition, r.Node, st.Progress, st.Activity, st.Problem, st.Volumes, st.DRBD)
 			}
 		}
 	}

@@ -43,7 +43,8 @@ func (s *simulation) replicaExpectation(key, value string) map[string]string {
 }
 
 func (s *simulation) replicatedOps() []weightedOp {
-	return []weightedOp{{9, s.toggleDiskless}, {9, s.toggleDiskful}, {6, s.migrate}, {4, s.createDiskless}, {3, s.deactivate},
+	return []weightedOp{{9, s.toggleDiskless}, {9, s.toggleDiskful}, {6, s.migrate}, {4, s.createDiskless},
+		{3, s.deactivate},
 		{4, s.evacuate}, {2, s.quorumPolicy}, {6, s.resize}, {4, s.createVolume}}
 }
 
@@ -111,7 +112,11 @@ func (s *simulation) oppositeOps() (do, undo op) {
 	case 3:
 		return newOp("POST", path+"/deactivate", nil), newOp("POST", path+"/activate", nil)
 	case 4:
-		return s.deleteVolumeOf(n, int(nr)), op{"POST", volumes, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: &nr, SizeKiB: s.randomSizeKiB()}},
+		return s.deleteVolumeOf(n, int(nr)), op{"POST", volumes,
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
+				VolumeNumber: &nr,
+				SizeKiB:      s.randomSizeKiB(),
+			}},
 			nil, []string{key("size", n, strconv.Itoa(int(nr)))}}
 	}
 	return newOp("PUT", path+"/toggle-disk/diskless", nil), newOp("PUT", path+"/toggle-disk/diskful", nil)
@@ -131,8 +136,12 @@ func (s *simulation) createDiskless() op {
 func (s *simulation) quorumPolicy() op {
 	props := map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": []string{"true", "false"}[s.rnd.IntN(2)]}
 	n := s.randomName()
-	return op{method: "PUT", path: "/v1/resource-definitions/" + n, body: v1.ResourceDefinitionModify{OverrideProps: props},
-		affects: []string{key("res", n, "*")}}
+	return op{
+		method:  "PUT",
+		path:    "/v1/resource-definitions/" + n,
+		body:    v1.ResourceDefinitionModify{OverrideProps: props},
+		affects: []string{key("res", n, "*")},
+	}
 }
 
 func (s *simulation) enterPassphrase() op {
@@ -154,7 +163,9 @@ func (s *simulation) unlock() {
 }
 
 func (s *simulation) replicatedFaults() []weightedFault {
-	return []weightedFault{{8, "replication partition", s.partitionReplication}, {3, "replication healed", func() { s.c.Network.HealAll() }}, {3, "host down", s.hostDown},
+	return []weightedFault{{8, "replication partition", s.partitionReplication}, {3, "replication healed", func() {
+		s.c.Network.HealAll()
+	}}, {3, "host down", s.hostDown},
 		{4, "slow resync", func() { s.c.Network.HoldResync(s.rnd.IntN(2) == 0) }}, {3, "failed disk", s.failDisk}}
 }
 
@@ -203,7 +214,11 @@ func (s *simulation) reinstall(m *machine) {
 func (s *simulation) clearSkipDisk() {
 	for r := range s.c.World().Resources.All {
 		if r.Props[replica.KeySkipDisk] != "" && r.Deleting == nil {
-			s.call(op{method: "PUT", path: s.replicaPath(r.Definition, r.Node), body: v1.ResourceModify{DeleteProps: []string{replica.KeySkipDisk}}})
+			s.call(op{
+				method: "PUT",
+				path:   s.replicaPath(r.Definition, r.Node),
+				body:   v1.ResourceModify{DeleteProps: []string{replica.KeySkipDisk}},
+			})
 		}
 	}
 }
@@ -216,14 +231,21 @@ func (s *simulation) deleteInconsistentReplicas() {
 		diskDetached := false
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
-			diskDetached = diskDetached || ok && strings.Contains(st.Activity, "stays detached: it was detached earlier")
-			if ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Inconsistent" }) {
+			diskDetached = diskDetached ||
+				(ok && strings.Contains(st.Activity, "stays detached: it was detached earlier"))
+			if ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+				return v.DiskState == "Inconsistent"
+			}) {
 				inconsistent = append(inconsistent, r.Node)
 			}
 		}
 		for _, node := range inconsistent {
 			if diskDetached {
-				s.call(op{method: "DELETE", path: s.replicaPath(d.Name, node), affects: []string{key("res", d.Name, "*")}})
+				s.call(op{
+					method:  "DELETE",
+					path:    s.replicaPath(d.Name, node),
+					affects: []string{key("res", d.Name, "*")},
+				})
 			}
 		}
 	}
@@ -237,7 +259,9 @@ func (s *simulation) acceptOutdatedSurvivors() {
 		outdated := false
 		for r := range s.c.World().Resources.Under(d.Name) {
 			st, ok := s.c.World().ResourceStatus.Get(r.Definition, r.Node)
-			outdated = outdated || ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == "Outdated" })
+			outdated = outdated || (ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+				return v.DiskState == "Outdated"
+			}))
 		}
 		if !outdated {
 			continue

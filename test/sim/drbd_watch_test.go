@@ -24,7 +24,8 @@ func (s *simulation) checkNumbers(w *model.World) {
 				continue
 			}
 			if other, taken := ids[r.DRBD.NodeID]; taken {
-				s.fail("revision %d: the replicas of %s on %s and %s share the node ID %d", w.Rev, d.Name, other, r.Node, r.DRBD.NodeID)
+				s.fail("revision %d: the replicas of %s on %s and %s share the node ID %d",
+					w.Rev, d.Name, other, r.Node, r.DRBD.NodeID)
 			}
 			ids[r.DRBD.NodeID] = r.Node
 			for _, p := range r.DRBD.Ports {
@@ -47,7 +48,8 @@ func (s *simulation) checkGrowth(old, now *model.World) {
 		}
 		before, after := replica.EventualDiskfulCount(old, d.Name), replica.EventualDiskfulCount(now, d.Name)
 		if after > before && after > replica.DesiredCount(now, d) {
-			s.fail("revision %d: %s has %d diskful replicas, up from %d, although %d are desired and no request asked for more",
+			s.fail("revision %d: %s has %d diskful replicas, up from %d, "+
+				"although %d are desired and no request asked for more",
 				now.Rev, d.Name, after, before, replica.DesiredCount(now, d))
 		}
 	}

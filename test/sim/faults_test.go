@@ -22,7 +22,8 @@ func (s *simulation) randomFault() {
 	faults := []weightedFault{
 		{6, "controller killed", s.killController}, {2, "controller restarted", s.restartController},
 		{3, "takeover", s.takeover}, {5, "failing write", s.failingWrite}, {2, "slow database", s.slowStore},
-		{6, "satellite killed", s.killSatellite}, {4, "satellite killed at a step", s.killAtStep}, {3, "power loss", s.powerLoss},
+		{6, "satellite killed", s.killSatellite}, {4, "satellite killed at a step", s.killAtStep},
+		{3, "power loss", s.powerLoss},
 		{6, "failing commands", s.failingCommands}, {4, "partition", s.partition}, {6, "bad network", s.badNetwork},
 		{3, "stale message", func() { s.links.replay(s.rnd.IntN) }}, {2, "full pool", s.fullPool},
 		{2, "node lost", s.nodeLost}, {2, "all faults cleared", s.clearFaults},
@@ -78,7 +79,8 @@ func (s *simulation) takeover() {
 	s.startController()
 	s.sleep(s.rnd.IntN(3000))
 	s.zombieDB.setUnavailable(false)
-	status, data := s.zombie.Call("PUT", "/v1/key-value-store/zombie?wait=1s", map[string]any{"override_props": map[string]string{"a": "b"}})
+	status, data := s.zombie.Call("PUT", "/v1/key-value-store/zombie?wait=1s",
+		map[string]any{"override_props": map[string]string{"a": "b"}})
 	if status < 400 {
 		s.fail("a controller that was replaced acknowledged a change: %d %s", status, data)
 	}
@@ -98,7 +100,10 @@ func (s *simulation) stopZombie() {
 
 func (s *simulation) failingWrite() {
 	s.c.Disk().Inject([]mem.Fault{
-		{Err: store.ErrUnknownOutcome, Written: true}, {Err: store.ErrUnknownOutcome}, {Err: store.ErrFull}, {Err: errors.New("input/output error")},
+		{
+			Err:     store.ErrUnknownOutcome,
+			Written: true,
+		}, {Err: store.ErrUnknownOutcome}, {Err: store.ErrFull}, {Err: errors.New("input/output error")},
 	}[s.rnd.IntN(4)])
 }
 

@@ -191,7 +191,9 @@ func (s *simulation) checkMachine(m *machine) {
 }
 
 // checkDevice checks one device and removes it from want if it matches.
-func (s *simulation) checkDevice(m *machine, p provider.Pool, name string, d provider.Observed, want map[string]desiredVolume) {
+func (s *simulation) checkDevice(
+	m *machine, p provider.Pool, name string, d provider.Observed, want map[string]desiredVolume,
+) {
 	x, isDesired := want[d.UUID]
 	switch {
 	case m.planted[p.Name][name]:
@@ -208,7 +210,8 @@ func (s *simulation) checkDevice(m *machine, p provider.Pool, name string, d pro
 		if x.optional || s.isObstructed(x.r) {
 			return
 		}
-		s.fail("volume %d of %s on %s has %d KiB (%q: %d bytes), want %d", x.v.Number, x.r.Definition, m.Name, d.SizeKiB, d.Path,
+		s.fail("volume %d of %s on %s has %d KiB (%q: %d bytes), want %d",
+			x.v.Number, x.r.Definition, m.Name, d.SizeKiB, d.Path,
 			m.Machine.DeviceSize(d.Path), x.size)
 		return
 	}
@@ -216,7 +219,8 @@ func (s *simulation) checkDevice(m *machine, p provider.Pool, name string, d pro
 	if written, wasWritten := s.written[d.UUID]; wasWritten && !s.watcher.isDoomed(d.UUID) {
 		s.counts.inc("writes checked", 1)
 		if got := m.Machine.Mark(d.Path, simhost.MarkData); got != written {
-			s.fail("volume %d of %s on %s has lost its data: got %q, want %q", x.v.Number, x.r.Definition, m.Name, got, written)
+			s.fail("volume %d of %s on %s has lost its data: got %q, want %q",
+				x.v.Number, x.r.Definition, m.Name, got, written)
 		}
 	}
 }

@@ -64,7 +64,8 @@ func (c *busyLoopDetector) record(cmd hostio.Cmd) {
 	}
 	c.last = append(c.last, cmd.String())
 	if len(c.last) > maxCommandsPerSecond {
-		panic("a satellite is running commands in a busy loop:\n" + strings.Join(c.last[len(c.last)-60:], "\n") + "\n" + c.s.failureReport())
+		panic("a satellite is running commands in a busy loop:\n" + strings.Join(c.last[len(c.last)-60:], "\n") + "\n" +
+			c.s.failureReport())
 	}
 }
 

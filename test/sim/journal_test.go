@@ -64,7 +64,8 @@ func (s *simulation) failureReport() string {
 		fmt.Fprintf(&b, "  %s\n", l)
 	}
 	s.journal.mu.Unlock()
-	fmt.Fprintf(&b, "\nto reproduce:\n  go test ./test/sim -run TestSim -count=1 -v -args -runs=1 -seed=%d -repeat=20", s.seed)
+	fmt.Fprintf(&b, "\nto reproduce:\n  go test ./test/sim -run TestSim -count=1 -v -args -runs=1 -seed=%d -repeat=20",
+		s.seed)
 	if *steps > 0 {
 		fmt.Fprintf(&b, " -steps=%d", *steps)
 	}

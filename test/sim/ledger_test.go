@@ -52,7 +52,13 @@ func (l *ledger) begin(wants map[string]string, affects ...string) *pendingOp {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.clock++
-	p := &pendingOp{l: l, gens: map[string]int{}, previous: map[string]string{}, wants: map[string]string{}, start: l.clock}
+	p := &pendingOp{
+		l:        l,
+		gens:     map[string]int{},
+		previous: map[string]string{},
+		wants:    map[string]string{},
+		start:    l.clock,
+	}
 	p.patterns = append(p.patterns, affects...)
 	for key := range wants {
 		p.patterns = append(p.patterns, key)

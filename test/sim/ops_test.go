@@ -94,14 +94,18 @@ func (s *simulation) spawnNamed(n string) op {
 	for i, size := range sizes {
 		wants[key("size", n, strconv.Itoa(i))] = strconv.FormatInt(size, 10)
 	}
-	return op{"POST", "/v1/resource-groups/" + s.randomGroup() + "/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: n, VolumeSizes: sizes,
-		SelectFilter: &v1.AutoSelectFilter{PlaceCount: flexInt(1 + s.rnd.IntN(3))}}, wants, []string{key("res", n, "*")}}
+	return op{"POST", "/v1/resource-groups/" + s.randomGroup() + "/spawn", v1.ResourceGroupSpawn{
+		ResourceDefinitionName: n,
+		VolumeSizes:            sizes,
+		SelectFilter:           &v1.AutoSelectFilter{PlaceCount: flexInt(1 + s.rnd.IntN(3))},
+	}, wants, []string{key("res", n, "*")}}
 }
 
 func (s *simulation) createDefinition() op {
 	n := s.randomName()
-	return op{"POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: n,
-		ResourceGroupName: "grp"}}, map[string]string{key("rd", n): present}, nil}
+	return op{"POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: n,
+			ResourceGroupName: "grp"}}, map[string]string{key("rd", n): present}, nil}
 }
 
 func (s *simulation) createVolume() op {
@@ -126,13 +130,15 @@ func (s *simulation) autoplace() op {
 
 func (s *simulation) makeAvailable() op {
 	n, node := s.randomName(), s.randomNode()
-	return op{"POST", "/v1/resource-definitions/" + n + "/resources/" + node + "/make-available", v1.ResourceMakeAvailable{Diskful: s.replicated && s.rnd.IntN(2) == 0},
+	return op{"POST", "/v1/resource-definitions/" + n + "/resources/" + node + "/make-available",
+		v1.ResourceMakeAvailable{Diskful: s.replicated && s.rnd.IntN(2) == 0},
 		s.replicaExpectation(key("res", n, node), present), []string{key("res", n, node)}}
 }
 
 func (s *simulation) resize() op {
 	n, nr, size := s.randomName(), s.rnd.IntN(2), s.randomSizeKiB()+16<<10
-	return op{"PUT", "/v1/resource-definitions/" + n + "/volume-definitions/" + strconv.Itoa(nr), v1.VolumeDefinitionModify{SizeKiB: &size},
+	return op{"PUT", "/v1/resource-definitions/" + n + "/volume-definitions/" + strconv.Itoa(nr),
+		v1.VolumeDefinitionModify{SizeKiB: &size},
 		map[string]string{key("size", n, strconv.Itoa(nr)): strconv.FormatInt(size, 10)}, nil}
 }
 
@@ -142,12 +148,14 @@ func (s *simulation) deleteVolume() op {
 
 func (s *simulation) deleteVolumeOf(n string, number int) op {
 	nr := strconv.Itoa(number)
-	return op{"DELETE", "/v1/resource-definitions/" + n + "/volume-definitions/" + nr, nil, map[string]string{key("size", n, nr): absent}, nil}
+	return op{"DELETE", "/v1/resource-definitions/" + n + "/volume-definitions/" + nr, nil,
+		map[string]string{key("size", n, nr): absent}, nil}
 }
 
 func (s *simulation) deleteResource() op {
 	n, node := s.randomName(), s.randomNode()
-	return op{"DELETE", "/v1/resource-definitions/" + n + "/resources/" + node, nil, s.replicaExpectation(key("res", n, node), absent), []string{key("res", n, node)}}
+	return op{"DELETE", "/v1/resource-definitions/" + n + "/resources/" + node, nil,
+		s.replicaExpectation(key("res", n, node), absent), []string{key("res", n, node)}}
 }
 
 func (s *simulation) deleteDefinition() op {
@@ -164,42 +172,65 @@ func (s *simulation) setProps() op {
 	case 0:
 		return op{method: "PUT", path: "/v1/nodes/" + s.randomNode(), body: v1.NodeModify{OverrideProps: props}}
 	case 1:
-		return op{method: "PUT", path: "/v1/nodes/" + s.randomNode() + "/storage-pools/" + s.randomPoolName(), body: v1.StoragePoolDefinitionModify{OverrideProps: props}}
+		return op{
+			method: "PUT",
+			path:   "/v1/nodes/" + s.randomNode() + "/storage-pools/" + s.randomPoolName(),
+			body:   v1.StoragePoolDefinitionModify{OverrideProps: props},
+		}
 	case 2:
 		return op{method: "PUT", path: "/v1/resource-definitions/" + s.randomName(), body: modify}
 	case 3:
 		return op{method: "PUT", path: "/v1/resource-groups/grp", body: v1.ResourceGroupModify{OverrideProps: props}}
 	case 4:
-		return op{method: "PUT", path: "/v1/resource-definitions/" + s.randomName() + "/resources/" + s.randomNode(), body: v1.ResourceModify{OverrideProps: props}}
+		return op{
+			method: "PUT",
+			path:   "/v1/resource-definitions/" + s.randomName() + "/resources/" + s.randomNode(),
+			body:   v1.ResourceModify{OverrideProps: props},
+		}
 	}
 	// Driver properties are part of the instructions to the satellites.
 	driverProps := map[string]string{"StorDriver/WaitTimeoutAfterCreate": strconv.Itoa(100 + s.rnd.IntN(100))}
-	return op{method: "POST", path: "/v1/controller/properties", body: v1.ControllerPropsModify{OverrideProps: driverProps}}
+	return op{
+		method: "POST",
+		path:   "/v1/controller/properties",
+		body:   v1.ControllerPropsModify{OverrideProps: driverProps},
+	}
 }
 
 func (s *simulation) keyValue() op {
 	k, v := strconv.Itoa(s.rnd.IntN(3)), strconv.Itoa(s.rnd.IntN(1000))
-	return op{"PUT", "/v1/key-value-store/sim", v1.KeyValueStoreModify{OverrideProps: map[string]string{k: v}}, map[string]string{"kv/" + k: v}, nil}
+	return op{"PUT", "/v1/key-value-store/sim", v1.KeyValueStoreModify{OverrideProps: map[string]string{k: v}},
+		map[string]string{"kv/" + k: v}, nil}
 }
 
 func (s *simulation) deactivate() op {
 	action := []string{"deactivate", "activate"}[s.rnd.IntN(2)]
-	return op{method: "POST", path: "/v1/resource-definitions/" + s.randomName() + "/resources/" + s.randomNode() + "/" + action}
+	return op{
+		method: "POST",
+		path:   "/v1/resource-definitions/" + s.randomName() + "/resources/" + s.randomNode() + "/" + action,
+	}
 }
 
 func (s *simulation) createNode() op { return s.createNodeNamed(s.randomNode()) }
 
 func (s *simulation) createNodeNamed(n string) op {
 	port := v1.FlexInt(3366)
-	return op{"POST", "/v1/nodes", v1.Node{Name: n, Type: "satellite", NetInterfaces: []v1.NetInterface{{Name: "default",
-		Address: s.machines[n].Address, SatellitePort: &port, SatelliteEncryptionType: "plain"}}}, map[string]string{key("node", n): present}, nil}
+	return op{"POST", "/v1/nodes", v1.Node{
+		Name: n,
+		Type: "satellite",
+		NetInterfaces: []v1.NetInterface{{Name: "default",
+			Address: s.machines[n].Address, SatellitePort: &port, SatelliteEncryptionType: "plain"}},
+	}, map[string]string{key("node", n): present}, nil}
 }
 
 func (s *simulation) deleteNode() op { return s.deleteNodeNamed(s.randomNode(), "") }
 
 func (s *simulation) deleteNodeNamed(n, suffix string) op {
-	return op{"DELETE", "/v1/nodes/" + n + suffix, nil, map[string]string{key("node", n): absent, key("res", "*", n): absent,
-		key("pool", n, "*"): absent}, []string{key("res", "*", n), key("pool", n, "*")}}
+	return op{"DELETE", "/v1/nodes/" + n + suffix, nil, map[string]string{
+		key("node", n):      absent,
+		key("res", "*", n):  absent,
+		key("pool", n, "*"): absent,
+	}, []string{key("res", "*", n), key("pool", n, "*")}}
 }
 
 func (s *simulation) createPool() op {
@@ -209,17 +240,24 @@ func (s *simulation) createPool() op {
 
 func (s *simulation) createPoolOn(m *machine, i int) op {
 	p := m.pools[i]
-	return op{"POST", "/v1/nodes/" + m.Name + "/storage-pools", v1.StoragePool{StoragePoolName: p.Name, ProviderKind: p.Kind,
-		Props: map[string]string{model.KeyPoolBacking: p.Backing}}, map[string]string{key("pool", m.Name, p.Name): present}, nil}
+	return op{"POST", "/v1/nodes/" + m.Name + "/storage-pools", v1.StoragePool{
+		StoragePoolName: p.Name,
+		ProviderKind:    p.Kind,
+		Props:           map[string]string{model.KeyPoolBacking: p.Backing},
+	}, map[string]string{key("pool", m.Name, p.Name): present}, nil}
 }
 
 func (s *simulation) deletePool() op {
 	n, p := s.randomNode(), s.randomPoolName()
-	return op{"DELETE", "/v1/nodes/" + n + "/storage-pools/" + p, nil, map[string]string{key("pool", n, p): absent}, nil}
+	return op{"DELETE", "/v1/nodes/" + n + "/storage-pools/" + p, nil,
+		map[string]string{key("pool", n, p): absent}, nil}
 }
 
 func (s *simulation) evacuate() op {
-	return op{method: "PUT", path: "/v1/nodes/" + s.randomNode() + "/" + []string{"evacuate", "restore", "restore"}[s.rnd.IntN(3)]}
+	return op{
+		method: "PUT",
+		path:   "/v1/nodes/" + s.randomNode() + "/" + []string{"evacuate", "restore", "restore"}[s.rnd.IntN(3)],
+	}
 }
 
 // call runs an operation and records its outcome.

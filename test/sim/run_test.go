@@ -107,7 +107,9 @@ func (s *simulation) build() {
 		return &slowHost{Host: h, rnd: delays, maxDelay: s.hostDelay, detector: busyLoopDetector{s: s}}
 	}
 	s.c.UseStore(func() store.Store {
-		s.db = newFaultyStore(s.c.Disk().Open(), func() time.Duration { return delays.upTo(time.Duration(s.storeDelay.Load())) })
+		s.db = newFaultyStore(s.c.Disk().Open(), func() time.Duration {
+			return delays.upTo(time.Duration(s.storeDelay.Load()))
+		})
 		return s.db
 	})
 	s.c.Started = s.watcher.started
@@ -183,7 +185,11 @@ func (s *simulation) groups() []v1.ResourceGroup {
 		props = map[string]string{"DrbdOptions/ExactSize": "True"}
 	}
 	group := func(name string, stack ...string) v1.ResourceGroup {
-		return v1.ResourceGroup{Name: name, Props: props, SelectFilter: &v1.AutoSelectFilter{PlaceCount: flexInt(2), LayerStack: stack}}
+		return v1.ResourceGroup{
+			Name:         name,
+			Props:        props,
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: flexInt(2), LayerStack: stack},
+		}
 	}
 	switch {
 	case s.encrypted:

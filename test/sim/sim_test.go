@@ -69,7 +69,8 @@ func runSeed(t *testing.T, seed uint64, total *counts) (passed bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			stacks := make([]byte, 1<<20)
-			t.Errorf("seed %d: %v\n%s\n\nall goroutines:\n%s", seed, p, s.failureReport(), stacks[:runtime.Stack(stacks, true)])
+			t.Errorf("seed %d: %v\n%s\n\nall goroutines:\n%s",
+				seed, p, s.failureReport(), stacks[:runtime.Stack(stacks, true)])
 			passed = false
 		}
 	}()
@@ -151,7 +152,11 @@ func (c *counts) record(s *simulation) {
 func (c *counts) print() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	data, err := json.Marshal(map[string]any{"totals": c.n, "digest": fmt.Sprintf("%016x", c.digest), "stories": c.reports})
+	data, err := json.Marshal(map[string]any{
+		"totals":  c.n,
+		"digest":  fmt.Sprintf("%016x", c.digest),
+		"stories": c.reports,
+	})
 	if err != nil {
 		panic(err)
 	}

@@ -45,7 +45,8 @@ func (w *watcher) started(c *ctrlserver.Controller) {
 		case now.Rev < w.last.Rev:
 			w.s.fail("revision went back from %d to %d across a restart", w.last.Rev, now.Rev)
 		case now.Rev == w.last.Rev && dumpDurable(now) != dumpDurable(w.last):
-			w.s.fail("revision %d has different contents after the restart:\n%s\n%s", now.Rev, dumpDurable(w.last), dumpDurable(now))
+			w.s.fail("revision %d has different contents after the restart:\n%s\n%s",
+				now.Rev, dumpDurable(w.last), dumpDurable(now))
 		}
 		w.checkTransition(w.last, now, true)
 	}
@@ -98,7 +99,7 @@ func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 	for r := range old.Resources.All {
 		node, exists := now.Nodes.Get(r.Node)
 		oldNode, _ := old.Nodes.Get(r.Node)
-		nodeRemoved := !exists || oldNode != nil && oldNode.UUID != node.UUID
+		nodeRemoved := !exists || (oldNode != nil && oldNode.UUID != node.UUID)
 		next, ok := now.Resources.Get(r.Definition, r.Node)
 		if ok && next.UUID != r.UUID {
 			ok = false
@@ -113,7 +114,8 @@ func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 			case nodeRemoved:
 				w.lost[v.UUID] = true
 			case !w.doomed[v.UUID] && !coarse:
-				w.s.fail("volume %d of %s on %s has vanished from the state without a deletion", v.Number, r.Definition, r.Node)
+				w.s.fail("volume %d of %s on %s has vanished from the state without a deletion",
+					v.Number, r.Definition, r.Node)
 			}
 		}
 	}
@@ -135,7 +137,8 @@ func (w *watcher) checkTransition(old, now *model.World, coarse bool) {
 				w.doomed[v.UUID] = true
 			}
 			if _, ok := now.Pools.Get(r.Node, v.Pool); !ok {
-				w.s.fail("volume %d of %s on %s is in pool %s, which does not exist", v.Number, r.Definition, r.Node, v.Pool)
+				w.s.fail("volume %d of %s on %s is in pool %s, which does not exist",
+					v.Number, r.Definition, r.Node, v.Pool)
 			}
 		}
 		st, hasStatus := now.ResourceStatus.Get(r.Definition, r.Node)
@@ -226,7 +229,8 @@ func (s *simulation) recount(w *model.World) {
 		}
 		k := model.Key(n.Name)
 		if got := w.ResourceCount(n.Name); got != count[k] || indexed[k] != count[k] {
-			s.fail("revision %d: node %s holds %d replicas; counted %d, indexed %d", w.Rev, n.Name, count[k], got, indexed[k])
+			s.fail("revision %d: node %s holds %d replicas; counted %d, indexed %d",
+				w.Rev, n.Name, count[k], got, indexed[k])
 		}
 	}
 	for p := range w.Pools.All {
@@ -235,7 +239,8 @@ func (s *simulation) recount(w *model.World) {
 			n++
 		}
 		if got := w.PoolReservation(p.Node, p.Name); got != tallies[k] || n != inPool[k] {
-			s.fail("revision %d: pool %s/%s: tally %+v, want %+v; %d replicas, want %d", w.Rev, p.Node, p.Name, got, tallies[k], n, inPool[k])
+			s.fail("revision %d: pool %s/%s: tally %+v, want %+v; %d replicas, want %d",
+				w.Rev, p.Node, p.Name, got, tallies[k], n, inPool[k])
 		}
 	}
 	groups := map[string]int{}

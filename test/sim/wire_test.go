@@ -166,7 +166,8 @@ func (n *faultyPeer) apply(ctx context.Context, set wire.Set) (wire.Applied, err
 	n.w.mu.Unlock()
 	a, err := n.Peer.Apply(ctx, set)
 	if err == nil && set.Fence.Epoch < maxEpoch {
-		n.w.s.fail("satellite %s accepted a set of epoch %d after epoch %d had started", n.session, set.Fence.Epoch, maxEpoch)
+		n.w.s.fail("satellite %s accepted a set of epoch %d after epoch %d had started",
+			n.session, set.Fence.Epoch, maxEpoch)
 	}
 	return a, err
 }
@@ -177,7 +178,8 @@ func (w *faultyLinks) saveForReplay(n *faultyPeer, set wire.Set) {
 	defer w.mu.Unlock()
 	w.past[n.node] = append(w.past[n.node], func() {
 		_, err := n.apply(context.Background(), set)
-		w.s.journal.logf("link: set %d→%d (full %v) arrives at %s again: %v", set.Base, set.Number, set.Full, n.node, outcome(err))
+		w.s.journal.logf("link: set %d→%d (full %v) arrives at %s again: %v",
+			set.Base, set.Number, set.Full, n.node, outcome(err))
 	})
 }
 

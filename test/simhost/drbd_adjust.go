@@ -16,14 +16,30 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 	host, r := conf.hosts[d.m.name], d.res[conf.name]
 	fresh := r == nil
 	if fresh {
-		r = &drbdRes{d: d, name: conf.name, nodeID: host.nodeID, options: conf.options, vols: map[int]*drbdVol{}, links: map[int]*drbdLink{}}
-		add(func() *hostio.Result { d.res[r.name] = r; d.m.changed(); return nil }, "drbdsetup new-resource %s %d%s", r.name, r.nodeID, optionWords(conf.options))
+		r = &drbdRes{
+			d:       d,
+			name:    conf.name,
+			nodeID:  host.nodeID,
+			options: conf.options,
+			vols:    map[int]*drbdVol{},
+			links:   map[int]*drbdLink{},
+		}
+		add(func() *hostio.Result {
+			d.res[r.name] = r
+			d.m.changed()
+			return nil
+		}, "drbdsetup new-resource %s %d%s", r.name, r.nodeID, optionWords(conf.options))
 	} else if !maps.Equal(r.options, conf.options) {
-		add(func() *hostio.Result { r.options = conf.options; d.m.changed(); return nil }, "drbdsetup resource-options %s --set-defaults%s", r.name, optionWords(conf.options))
+		add(func() *hostio.Result {
+			r.options = conf.options
+			d.m.changed()
+			return nil
+		}, "drbdsetup resource-options %s --set-defaults%s", r.name, optionWords(conf.options))
 	}
 	if r.nodeID != host.nodeID {
 		add(func() *hostio.Result {
-			f := fail(10, "%s: Failure: (171) node-id cannot be changed from %d to %d while the resource is up", r.name, r.nodeID, host.nodeID)
+			f := fail(10, "%s: Failure: (171) node-id cannot be changed from %d to %d while the resource is up",
+				r.name, r.nodeID, host.nodeID)
 			return &f
 		}, "drbdsetup new-resource %s %d", r.name, host.nodeID)
 		return steps
@@ -35,7 +51,9 @@ func (d *DRBD) adjustSteps(conf *drbdConf, skipDisk bool) (steps []admStep) {
 	}
 	for _, nr := range slices.Sorted(maps.Keys(host.vols)) {
 		if cv := host.vols[nr]; r.vols[nr] == nil || r.vols[nr].minor != cv.minor {
-			add(func() *hostio.Result { return d.newMinor(r, nr, cv) }, "drbdsetup new-minor %s %d %d", r.name, cv.minor, nr)
+			add(func() *hostio.Result {
+				return d.newMinor(r, nr, cv)
+			}, "drbdsetup new-minor %s %d %d", r.name, cv.minor, nr)
 		}
 	}
 	connects := d.linkSteps(conf, r, add)
@@ -65,7 +83,8 @@ func (d *DRBD) attachSteps(conf *drbdConf, chosen func(nr int) bool) (steps []ad
 		}
 		if r == nil || r.vols[nr] == nil || r.vols[nr].md != nil {
 			return []admStep{{fmt.Sprintf("drbdsetup attach %d", host.vols[nr].minor), func() *hostio.Result {
-				f := fail(10, "%d: Failure: (124) Device is attached to a disk (use detach first), or unknown", host.vols[nr].minor)
+				f := fail(10, "%d: Failure: (124) Device is attached to a disk (use detach first), or unknown",
+					host.vols[nr].minor)
 				return &f
 			}}}
 		}
@@ -99,22 +118,35 @@ func (d *DRBD) linkSteps(conf *drbdConf, r *drbdRes, add func(func() *hostio.Res
 		if old == nil || old.name != w.name {
 			paths := w.paths
 			w.paths = nil
-			add(func() *hostio.Result { return r.newPeer(w) }, "drbdsetup new-peer %s %d --_name=%s%s", r.name, id, w.name, optionWords(w.opts))
+			add(func() *hostio.Result {
+				return r.newPeer(w)
+			}, "drbdsetup new-peer %s %d --_name=%s%s", r.name, id, w.name, optionWords(w.opts))
 			for _, p := range paths {
-				add(func() *hostio.Result { return w.addPaths(p) }, "drbdsetup new-path %s %d %s %s", r.name, id, p.local, p.remote)
+				add(func() *hostio.Result {
+					return w.addPaths(p)
+				}, "drbdsetup new-path %s %d %s %s", r.name, id, p.local, p.remote)
 			}
 			connects = append(connects, id)
 			continue
 		}
 		if !maps.Equal(old.opts, w.opts) {
-			add(func() *hostio.Result { old.opts = w.opts; d.m.changed(); return nil }, "drbdsetup net-options %s %d --set-defaults%s", r.name, id, optionWords(w.opts))
+			add(func() *hostio.Result {
+				old.opts = w.opts
+				d.m.changed()
+				return nil
+			}, "drbdsetup net-options %s %d --set-defaults%s", r.name, id, optionWords(w.opts))
 		}
 		if !slices.Equal(old.paths, w.paths) {
-			add(func() *hostio.Result { old.paths = nil; return old.addPaths(w.paths...) }, "drbdsetup new-path %s %d", r.name, id)
+			add(func() *hostio.Result {
+				old.paths = nil
+				return old.addPaths(w.paths...)
+			}, "drbdsetup new-path %s %d", r.name, id)
 		}
 		for nr, p := range w.vols {
 			if q := old.vols[nr]; q == nil || q.bitmap != p.bitmap {
-				add(func() *hostio.Result { return r.peerVolume(old, nr, p) }, "drbdsetup peer-device-options %s %d %d --set-defaults --bitmap=%v", r.name, id, nr, p.bitmap)
+				add(func() *hostio.Result {
+					return r.peerVolume(old, nr, p)
+				}, "drbdsetup peer-device-options %s %d %d --set-defaults --bitmap=%v", r.name, id, nr, p.bitmap)
 			}
 		}
 		if old.state == linkStandAlone {
@@ -188,8 +220,10 @@ func (d *DRBD) newMinor(r *drbdRes, nr int, cv *drbdConfVol) *hostio.Result {
 	for _, other := range d.sorted() {
 		for _, v := range other.vols {
 			if v.minor == cv.minor {
-				f := fail(10, "new-minor %s %d %d: sysfs node '/sys/devices/virtual/block/drbd%d' (already? still?) exists\n"+
-					"%s: Failure: (161) Minor or volume exists already (delete it first)", r.name, cv.minor, nr, cv.minor, r.name)
+				f := fail(10, "new-minor %s %d %d: sysfs node '/sys/devices/virtual/block/drbd%d' (already? "+
+					"still?) exists\n"+
+					"%s: Failure: (161) Minor or volume exists already (delete it first)",
+					r.name, cv.minor, nr, cv.minor, r.name)
 				return &f
 			}
 		}
@@ -229,14 +263,22 @@ func (d *DRBD) diskSteps(r *drbdRes, nr int, cv *drbdConfVol, add func(func() *h
 		attached = false
 	}
 	if !attached && v != nil && v.client != (cv.disk == "") {
-		add(func() *hostio.Result { v.client = cv.disk == ""; d.m.changed(); return nil }, "drbdsetup disk-options %d", v.minor)
+		add(func() *hostio.Result {
+			v.client = cv.disk == ""
+			d.m.changed()
+			return nil
+		}, "drbdsetup disk-options %d", v.minor)
 	}
 	if cv.disk == "" {
 		return
 	}
 	if attached {
 		if !maps.Equal(v.opts, cv.opts) {
-			add(func() *hostio.Result { v.opts = cv.opts; d.m.changed(); return nil }, "drbdsetup disk-options %d --set-defaults%s", v.minor, optionWords(cv.opts))
+			add(func() *hostio.Result {
+				v.opts = cv.opts
+				d.m.changed()
+				return nil
+			}, "drbdsetup disk-options %d --set-defaults%s", v.minor, optionWords(cv.opts))
 		}
 		return
 	}

@@ -133,7 +133,15 @@ func parseRes(file string, data []byte) (out []*drbdConf, err error) {
 		if len(s.words) != 2 || s.words[0] != "resource" || !s.hasBlock {
 			return nil, fmt.Errorf("expected a resource, found %q", s.words)
 		}
-		c := &drbdConf{name: s.words[1], file: file, options: map[string]string{}, net: map[string]string{}, disk: map[string]string{}, hosts: map[string]*drbdHost{}, tree: []stmt{s}}
+		c := &drbdConf{
+			name:    s.words[1],
+			file:    file,
+			options: map[string]string{},
+			net:     map[string]string{},
+			disk:    map[string]string{},
+			hosts:   map[string]*drbdHost{},
+			tree:    []stmt{s},
+		}
 		for _, sub := range s.block {
 			if err := c.section(sub); err != nil {
 				return nil, fmt.Errorf("resource %s: %w", c.name, err)
@@ -317,7 +325,8 @@ func (d *DRBD) config(only string, stdin []byte) (map[string]*drbdConf, *hostio.
 		}
 		for _, c := range confs {
 			if old := out[c.name]; old != nil {
-				r := fail(10, "%s:1: conflicting use of resource name '%s'; %s: resource '%s' first used here.", f, c.name, old.file, c.name)
+				r := fail(10, "%s:1: conflicting use of resource name '%s'; %s: resource '%s' first used here.",
+					f, c.name, old.file, c.name)
 				return nil, &r
 			}
 			out[c.name] = c

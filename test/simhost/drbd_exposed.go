@@ -155,7 +155,8 @@ func (v *drbdVol) advanceExposed(u uint64) {
 // hasAncestor reports whether u is an earlier generation of the disk.
 func (v *drbdVol) hasAncestor(u uint64) bool {
 	same := func(o uint64) bool { return o&^1 == u }
-	return slices.ContainsFunc(slices.Collect(maps.Values(v.md.Bitmap)), same) || slices.ContainsFunc(v.md.History, same)
+	return slices.ContainsFunc(slices.Collect(maps.Values(v.md.Bitmap)), same) ||
+		slices.ContainsFunc(v.md.History, same)
 }
 
 // syncWithDisklessPrimary updates the state of a disk that connects to a diskless Primary. The disk is

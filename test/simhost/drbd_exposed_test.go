@@ -91,7 +91,8 @@ func TestDRBDOlderDataAfterPrimaryGoesDown(t *testing.T) {
 	if err := lab.m[2].Release(drbdDev); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := lab.state(1), "Consistent Secondary StandAlone:Off:DUnknown Connected:Established:Diskless"; got != want {
+	if got, want := lab.state(1),
+		"Consistent Secondary StandAlone:Off:DUnknown Connected:Established:Diskless"; got != want {
 		t.Errorf("n2 is %q, want %q", got, want)
 	}
 	wantExit(t, 17, runCmd(t, lab.m[1], "drbdadm", "primary", "web"))
@@ -162,11 +163,13 @@ func TestDRBDDisklessNodeOutdatesOldData(t *testing.T) {
 	lab.net.Cut("n1", "n2")
 	lab.writeData(0, "new")
 	lab.net.Heal("n2", "n3")
-	if got, want := lab.state(1), "UpToDate Secondary Connecting:Off:DUnknown Connected:Established:Diskless"; got != want {
+	if got, want := lab.state(1),
+		"UpToDate Secondary Connecting:Off:DUnknown Connected:Established:Diskless"; got != want {
 		t.Errorf("n2 is %q, want %q", got, want)
 	}
 	lab.net.Heal("n1", "n3")
-	if got, want := lab.state(1), "Outdated Secondary Connecting:Off:DUnknown Connected:Established:Diskless"; got != want {
+	if got, want := lab.state(1),
+		"Outdated Secondary Connecting:Off:DUnknown Connected:Established:Diskless"; got != want {
 		t.Errorf("n2 is %q, want %q", got, want)
 	}
 	if got := lab.m[2].Mark(drbdDev, MarkData); got != "new" {

@@ -27,7 +27,14 @@ const (
 
 // newDRBDLab returns a cluster with the given number of nodes, of which the first disks nodes are diskful.
 func newDRBDLab(t *testing.T, nodes, disks int) *drbdLab {
-	lab := &drbdLab{t: t, net: NewNetwork(), disks: disks, options: "quorum off;", fencing: "dont-care", secret: "c2VjcmV0"}
+	lab := &drbdLab{
+		t:       t,
+		net:     NewNetwork(),
+		disks:   disks,
+		options: "quorum off;",
+		fencing: "dont-care",
+		secret:  "c2VjcmV0",
+	}
 	for i := range nodes {
 		m := NewMachine(fmt.Sprintf("n%d", i+1))
 		m.AddDisk("/dev/vdb", "b", 1<<30)
@@ -46,18 +53,23 @@ func newDRBDLab(t *testing.T, nodes, disks int) *drbdLab {
 // file returns the resource file for node i with the given shared secret.
 func (l *drbdLab) file(i int, secret string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# a comment with { and ;\nresource \"web\" {\n    options { %s }\n    net {\n        fencing %s;\n        cram-hmac-alg sha1;\n        shared-secret \"%s\";\n    }\n", l.options, l.fencing, secret)
+	fmt.Fprintf(&b, "# a comment with { and ;\nresource \"web\" {\n    options { %s }\n    net {\n"+
+		"        fencing %s;\n"+
+		"        cram-hmac-alg sha1;\n        shared-secret \"%s\";\n    }\n", l.options, l.fencing, secret)
 	for j := range l.m {
 		disk := "none"
 		if j < l.disks {
 			disk = `"` + lowerDev + `"`
 		}
-		fmt.Fprintf(&b, "    on \"n%d\" {\n        volume 0 {\n            disk %s;\n            disk { rs-discard-granularity 65536; }\n"+
-			"            meta-disk internal;\n            device minor 1000;\n        }\n        node-id %d;\n    }\n", j+1, disk, j)
+		fmt.Fprintf(&b, "    on \"n%d\" {\n        volume 0 {\n            disk %s;\n"+
+			"            disk { rs-discard-granularity 65536; }\n"+
+			"            meta-disk internal;\n            device minor 1000;\n        }\n        node-id %d;\n    }\n",
+			j+1, disk, j)
 	}
 	for j := range l.m {
 		if j != i && (i < l.disks || j < l.disks) {
-			fmt.Fprintf(&b, "    connection {\n        host \"n%d\" address ipv4 10.0.0.%d:7000;\n        host \"n%d\" address ipv4 10.0.0.%d:7000;\n    }\n", i+1, i+1, j+1, j+1)
+			fmt.Fprintf(&b, "    connection {\n        host \"n%d\" address ipv4 10.0.0.%d:7000;\n"+
+				"        host \"n%d\" address ipv4 10.0.0.%d:7000;\n    }\n", i+1, i+1, j+1, j+1)
 		}
 	}
 	return b.String() + "}\n"
@@ -65,7 +77,10 @@ func (l *drbdLab) file(i int, secret string) string {
 
 func (l *drbdLab) writeConfig(i int, secret string) {
 	l.t.Helper()
-	if err := l.m[i].WriteFile(bg, hostio.File{Path: drbdDir + "web.res", Data: []byte(l.file(i, secret))}); err != nil {
+	if err := l.m[i].WriteFile(bg, hostio.File{
+		Path: drbdDir + "web.res",
+		Data: []byte(l.file(i, secret)),
+	}); err != nil {
 		l.t.Fatal(err)
 	}
 }

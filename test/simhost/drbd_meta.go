@@ -265,7 +265,8 @@ func compareMD(x, y *drbdMD, a, b int) syncDecision {
 func (d *drbdMD) giLine(id int, connected bool) string {
 	history := append(slices.Clone(d.History), 0, 0)
 	bit := map[bool]string{false: "0", true: "1"}
-	flags := []bool{d.Consistent, d.UpToDate, d.Primary, d.CrashedPrimary, !d.Unclean, false, false, connected, false, false, false, d.Seen[id]}
+	flags := []bool{d.Consistent, d.UpToDate, d.Primary, d.CrashedPrimary, !d.Unclean, false, false, connected, false,
+		false, false, d.Seen[id]}
 	var line strings.Builder
 	fmt.Fprintf(&line, "%016X:%016X:%016X:%016X", d.currentWithRole(), d.Bitmap[id], history[0], history[1])
 	for _, f := range flags {
@@ -292,13 +293,16 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# DRBD meta data dump\n# %s\n# sim> %s\n#\n\nversion \"v09\";\n\n", simStamp, argv)
 	if d.Unclean {
-		b.WriteString("This_is_an_unclean_meta_data_dump._Don't_trust_the_bitmap.\n# You should \"apply-al\" first, if you plan to restore this.\n\n")
+		b.WriteString("This_is_an_unclean_meta_data_dump._Don't_trust_the_bitmap.\n# You should \"apply-al\" first, " +
+			"if you plan to restore this.\n\n")
 	}
 	kib := d.metaKiB(d.DeviceBytes >> 10 &^ 3)
 	fmt.Fprintf(&b, "max-peers %d;\n# md_size_sect %d\n", d.MaxPeers, kib*2)
 	if internal && d.DeviceBytes != dev.size() {
-		fmt.Fprintf(&b, "#\n### Device seems to have been resized!\n### dumping meta data from the last known position\n### current size of %s: %d byte\n"+
-			"### expected position of meta data:\n## md_offset %d\n## al_offset 0\n## bm_offset 0\n### last known size of %s: %d byte\n### adjusted position of meta data:\n",
+		fmt.Fprintf(&b, "#\n### Device seems to have been resized!\n"+
+			"### dumping meta data from the last known position\n### current size of %s: %d byte\n"+
+			"### expected position of meta data:\n## md_offset %d\n## al_offset 0\n## bm_offset 0\n"+
+			"### last known size of %s: %d byte\n### adjusted position of meta data:\n",
 			dev.Path, dev.size(), dev.size()&^4095-4096, dev.Path, d.DeviceBytes)
 	}
 	if internal {
@@ -312,7 +316,8 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 		if !has {
 			index = -1
 		}
-		fmt.Fprintf(&b, "peer[%d] {\n    bitmap-index %d;\n    bitmap-uuid 0x%016X;\n    bitmap-dagtag 0x0000000000000000;\n    flags 0x%08x;\n}\n", id, index, d.Bitmap[id], d.peerFlags(id))
+		fmt.Fprintf(&b, "peer[%d] {\n    bitmap-index %d;\n    bitmap-uuid 0x%016X;\n"+
+			"    bitmap-dagtag 0x0000000000000000;\n    flags 0x%08x;\n}\n", id, index, d.Bitmap[id], d.peerFlags(id))
 	}
 	b.WriteString("history-uuids {\n")
 	for i := range 32 {
@@ -322,7 +327,8 @@ func (d *drbdMD) dump(argv string, dev *Device, internal bool) string {
 		}
 		fmt.Fprintf(&b, "        0x%016X;\n", u)
 	}
-	fmt.Fprintf(&b, "}\n# al-extents 1237;\nla-size-sect %d;\nbm-byte-per-bit %d;\ndevice-uuid 0x%016X;\nla-peer-max-bio-size 0;\nal-stripes %d;\nal-stripe-size-4k %d;\n",
+	fmt.Fprintf(&b, "}\n# al-extents 1237;\nla-size-sect %d;\nbm-byte-per-bit %d;\ndevice-uuid 0x%016X;\n"+
+		"la-peer-max-bio-size 0;\nal-stripes %d;\nal-stripe-size-4k %d;\n",
 		d.AgreedKiB*2, d.BlockBytes, d.Device, d.ALStripes, d.ALStripeKiB/4)
 	return b.String()
 }

@@ -230,7 +230,8 @@ func (l *drbdLink) compatible(o *drbdLink) bool {
 		if w == nil || v.md == nil || w.md == nil {
 			continue
 		}
-		if c := compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID); (c == splitBrain || c == unrelated) && l.discard == o.discard {
+		if c := compareMD(v.md, w.md, l.res.nodeID, o.res.nodeID); (c == splitBrain || c == unrelated) &&
+			l.discard == o.discard {
 			return false
 		}
 		if !v.agreeOnSize(w) {

@@ -20,10 +20,12 @@ func TestDRBDLaterNode(t *testing.T) {
 	lab.disks = 3
 	wantExit(t, 0, runLVM(t, lab.m[2], "lvcreate", "--yes", "--name", "web_00000", "--size", "262144k", "vg"))
 	for _, argv := range [][]string{{"create-md", "7"}, {"set-gi", day0 + "::::1:1"}} {
-		mustRun(t, lab.m[2], append([]string{"drbdmeta", "--force", "--node-id", "2", "1000", "v09", lowerDev, "internal"}, argv...)...)
+		mustRun(t, lab.m[2],
+			append([]string{"drbdmeta", "--force", "--node-id", "2", "1000", "v09", lowerDev, "internal"}, argv...)...)
 	}
 	lab.adjust()
-	lab.wantStates(bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate")
+	lab.wantStates(bothUp+" Connected:Established:UpToDate", bothUp+" Connected:Established:UpToDate",
+		bothUp+" Connected:Established:UpToDate")
 	lab.wantOnDisk("one", "one", "one")
 	if got := lab.m[2].Mark(lowerDev, "old"); got != "" {
 		t.Errorf("the resync copied data that was not written through DRBD: %q", got)
@@ -48,7 +50,8 @@ func TestDRBDNeverLosesAcceptedWrites(t *testing.T) {
 		for step := range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			i, j := node.Draw(rt, "node"), node.Draw(rt, "other")
 			a, b := lab.m[i].Name(), lab.m[j].Name()
-			switch rapid.SampledFrom([]string{"write", "write", "cut", "heal", "isolate", "down", "power", "up", "hold"}).Draw(rt, "what") {
+			switch rapid.SampledFrom([]string{"write", "write", "cut", "heal", "isolate", "down", "power", "up",
+				"hold"}).Draw(rt, "what") {
 			case "write":
 				mark, value := fmt.Sprintf("m%d", j), fmt.Sprint(step)
 				if lab.m[i].SetMark(drbdDev, mark, value) == nil {

@@ -38,7 +38,8 @@ func TestDRBDQuorum(t *testing.T) {
 	if err := lab.m[0].SetMark(drbdDev, MarkData, "held"); !errors.Is(err, ErrSuspended) {
 		t.Errorf("a write without quorum: %v", err)
 	}
-	if got := mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got, `"suspended-quorum": true`) {
+	if got := mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json"); !strings.Contains(got,
+		`"suspended-quorum": true`) {
 		t.Errorf("status: %s", got)
 	}
 }
@@ -52,7 +53,10 @@ func TestDRBDUnconfiguredPeerHasVote(t *testing.T) {
 	lab.adjust()
 	lab.net.Isolate("n2")
 	withoutPeers, _, _ := strings.Cut(lab.file(1, lab.secret), "    connection {")
-	if err := lab.m[1].WriteFile(bg, hostio.File{Path: drbdDir + "web.res", Data: []byte(withoutPeers + "}\n")}); err != nil {
+	if err := lab.m[1].WriteFile(bg, hostio.File{
+		Path: drbdDir + "web.res",
+		Data: []byte(withoutPeers + "}\n"),
+	}); err != nil {
 		t.Fatal(err)
 	}
 	mustRun(t, lab.m[1], "drbdadm", "adjust", "web")

@@ -58,22 +58,52 @@ func (r *drbdRes) status() object {
 		if v.md != nil {
 			ordering = "flush"
 		}
-		devices = append(devices, object{"volume": v.nr, "minor": v.minor, "disk-state": v.disk, "client": v.client, "quorum": v.quorum,
-			"size": v.sizeKiB, "read": 0, "written": 0, "al-writes": 0, "bm-writes": 0, "upper-pending": 0, "lower-pending": 0})
+		devices = append(devices, object{
+			"volume":        v.nr,
+			"minor":         v.minor,
+			"disk-state":    v.disk,
+			"client":        v.client,
+			"quorum":        v.quorum,
+			"size":          v.sizeKiB,
+			"read":          0,
+			"written":       0,
+			"al-writes":     0,
+			"bm-writes":     0,
+			"upper-pending": 0,
+			"lower-pending": 0,
+		})
 	}
 	for _, l := range r.sortedLinks() {
 		peers := []any{}
 		for _, nr := range slices.Sorted(maps.Keys(l.vols)) {
 			peers = append(peers, l.status(nr))
 		}
-		conns = append(conns, object{"peer-node-id": l.peerID, "name": l.name, "connection-state": l.state, "congested": false,
-			"peer-role": l.peerRole(), "ap-in-flight": 0, "rs-in-flight": 0, "peer_devices": peers})
+		conns = append(conns, object{
+			"peer-node-id":     l.peerID,
+			"name":             l.name,
+			"connection-state": l.state,
+			"congested":        false,
+			"peer-role":        l.peerRole(),
+			"ap-in-flight":     0,
+			"rs-in-flight":     0,
+			"peer_devices":     peers,
+		})
 	}
 	quorum := r.suspendedQuorum()
-	return object{"name": r.name, "node-id": r.nodeID, "role": r.role(), "suspended": quorum || r.userSuspended, "suspended-user": r.userSuspended,
-		"suspended-no-data": false, "suspended-fencing": false, "suspended-quorum": quorum,
+	return object{
+		"name":              r.name,
+		"node-id":           r.nodeID,
+		"role":              r.role(),
+		"suspended":         quorum || r.userSuspended,
+		"suspended-user":    r.userSuspended,
+		"suspended-no-data": false,
+		"suspended-fencing": false,
+		"suspended-quorum":  quorum,
 		"force-io-failures": r.failIO,
-		"write-ordering":    ordering, "devices": devices, "connections": conns}
+		"write-ordering":    ordering,
+		"devices":           devices,
+		"connections":       conns,
+	}
 }
 
 // syncing reports whether a replication state belongs to a resync.
@@ -88,8 +118,10 @@ func (l *drbdLink) status(nr int) object {
 		"resync-suspended": suspendedBy(p), "received": 0, "sent": 0, "out-of-sync": oos, "pending": 0, "unacked": 0,
 		"has-sync-details": syncing(p.repl), "has-online-verify-details": false, "percent-in-sync": percent}
 	if syncing(p.repl) {
-		for _, k := range []string{"rs-dt-start-ms", "rs-paused-ms", "rs-dt0-ms", "rs-db0-sectors", "rs-dt1-ms", "rs-db1-sectors", "rs-failed",
-			"rs-same-csum", "want", "db0/dt0 [MiB/s]", "db1/dt1 [MiB/s]", "estimated-seconds-to-finish", "db/dt [MiB/s]", "percent-resync-done"} {
+		for _, k := range []string{"rs-dt-start-ms", "rs-paused-ms", "rs-dt0-ms", "rs-db0-sectors", "rs-dt1-ms",
+			"rs-db1-sectors", "rs-failed",
+			"rs-same-csum", "want", "db0/dt0 [MiB/s]", "db1/dt1 [MiB/s]", "estimated-seconds-to-finish",
+			"db/dt [MiB/s]", "percent-resync-done"} {
 			out[k] = 0
 		}
 		out["rs-total"] = oos * 2
@@ -135,7 +167,10 @@ func (r *drbdRes) show() object {
 		net["_name"] = l.name
 		o := object{"net": net, "_peer_node_id": l.peerID}
 		for _, p := range l.paths {
-			o["path"] = object{"_this_host": strings.Replace(p.local, ":", " ", 1), "_remote_host": strings.Replace(p.remote, ":", " ", 1)}
+			o["path"] = object{
+				"_this_host":   strings.Replace(p.local, ":", " ", 1),
+				"_remote_host": strings.Replace(p.remote, ":", " ", 1),
+			}
 		}
 		var off []any
 		for _, nr := range slices.Sorted(maps.Keys(l.vols)) {
@@ -148,7 +183,12 @@ func (r *drbdRes) show() object {
 		}
 		conns = append(conns, o)
 	}
-	return object{"resource": r.name, "options": typed(r.options), "_this_host": object{"node-id": r.nodeID, "volumes": vols}, "connections": conns}
+	return object{
+		"resource":    r.name,
+		"options":     typed(r.options),
+		"_this_host":  object{"node-id": r.nodeID, "volumes": vols},
+		"connections": conns,
+	}
 }
 
 func yesNo(b bool) string {
@@ -198,14 +238,17 @@ func (r *drbdRes) lines() (out []line) {
 		}
 		out = append(out, line{"device", fmt.Sprintf("%s volume:%d minor:%d", name, v.nr, v.minor),
 			fmt.Sprintf("backing_dev:%s disk:%s client:%s quorum:%s", lower, v.disk, yesNo(v.client), yesNo(v.quorum)),
-			fmt.Sprintf("size:%d read:0 written:0 al-writes:0 bm-writes:0 upper-pending:0 lower-pending:0 al-suspended:no blocked:no", v.sizeKiB)})
+			fmt.Sprintf("size:%d read:0 written:0 al-writes:0 bm-writes:0 upper-pending:0 lower-pending:0 "+
+				"al-suspended:no blocked:no", v.sizeKiB)})
 	}
 	for _, l := range r.sortedLinks() {
 		conn := fmt.Sprintf("%s peer-node-id:%d conn-name:%s", name, l.peerID, l.name)
-		out = append(out, line{"connection", conn, fmt.Sprintf("connection:%s role:%s", l.state, l.peerRole()), "congested:no ap-in-flight:0 rs-in-flight:0"})
+		out = append(out, line{"connection", conn, fmt.Sprintf("connection:%s role:%s", l.state, l.peerRole()),
+			"congested:no ap-in-flight:0 rs-in-flight:0"})
 		for _, nr := range slices.Sorted(maps.Keys(l.vols)) {
 			p := l.vols[nr]
-			state := fmt.Sprintf("replication:%s peer-disk:%s peer-client:%s resync-suspended:%s", p.repl, l.peerDisk(nr), yesNo(p.client), suspendedBy(p))
+			state := fmt.Sprintf("replication:%s peer-disk:%s peer-client:%s resync-suspended:%s",
+				p.repl, l.peerDisk(nr), yesNo(p.client), suspendedBy(p))
 			if syncing(p.repl) {
 				state += " done:0.00"
 			}
@@ -213,7 +256,8 @@ func (r *drbdRes) lines() (out []line) {
 				fmt.Sprintf("received:0 sent:0 out-of-sync:%d pending:0 unacked:0", l.outOfSyncKiB(nr))})
 		}
 		for i, p := range l.paths {
-			out = append(out, line{"path", fmt.Sprintf("%s local:%s peer:%s", conn, p.local, p.remote), "established:" + yesNo(i == l.established), ""})
+			out = append(out, line{"path", fmt.Sprintf("%s local:%s peer:%s", conn, p.local, p.remote),
+				"established:" + yesNo(i == l.established), ""})
 		}
 	}
 	return out
@@ -223,7 +267,7 @@ func (r *drbdRes) lines() (out []line) {
 func (r *drbdRes) score() int {
 	best := 0
 	for _, v := range r.sortedVols() {
-		if v.source() == nil || r.quorumEnabled() && !v.quorum {
+		if v.source() == nil || (r.quorumEnabled() && !v.quorum) {
 			return 0
 		}
 		n := 0
@@ -289,7 +333,8 @@ func (d *DRBD) emitEvents() {
 	}
 	// Destroy children first: paths, peer devices, devices, connections, resources.
 	rank := func(k string) int {
-		return slices.Index([]string{"path", "peer-device", "device", "connection", "resource"}, strings.SplitN(k, " ", 2)[0])
+		return slices.Index([]string{"path", "peer-device", "device", "connection", "resource"},
+			strings.SplitN(k, " ", 2)[0])
 	}
 	slices.SortFunc(destroyed, func(a, b string) int {
 		if c := rank(a) - rank(b); c != 0 {

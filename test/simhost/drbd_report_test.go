@@ -17,7 +17,8 @@ func TestDRBDEvents(t *testing.T) {
 	lab.net.Cut("n1", "n2")
 	got := lab.d[0].Events()
 	if !slices.ContainsFunc(got, func(l string) bool {
-		return strings.HasPrefix(l, "change connection name:web peer-node-id:1 conn-name:n2 connection:Connecting role:Unknown")
+		return strings.HasPrefix(l,
+			"change connection name:web peer-node-id:1 conn-name:n2 connection:Connecting role:Unknown")
 	}) {
 		t.Errorf("events: %q", got)
 	}
@@ -53,9 +54,11 @@ func TestDRBDMatchesRealOutput(t *testing.T) {
 	lab.setup(true)
 	lab.adjust()
 	for name, got := range map[string]string{
-		"status-tiebreaker-healthy.json":       mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json", "--verbose", "--statistics"),
-		"status-tiebreaker-diskless-view.json": mustRun(t, lab.m[2], "drbdsetup", "status", "web", "--json", "--verbose", "--statistics"),
-		"show-r1-two-paths.json":               mustRun(t, lab.m[0], "drbdsetup", "show", "web", "--json"),
+		"status-tiebreaker-healthy.json": mustRun(t, lab.m[0], "drbdsetup", "status", "web", "--json",
+			"--verbose", "--statistics"),
+		"status-tiebreaker-diskless-view.json": mustRun(t, lab.m[2], "drbdsetup", "status", "web", "--json",
+			"--verbose", "--statistics"),
+		"show-r1-two-paths.json": mustRun(t, lab.m[0], "drbdsetup", "show", "web", "--json"),
 	} {
 		var want, have []map[string]any
 		for data, to := range map[string]*[]map[string]any{string(sample(t, name)): &want, got: &have} {

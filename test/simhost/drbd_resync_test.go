@@ -17,7 +17,8 @@ func TestDRBDPausedResyncResumes(t *testing.T) {
 		t.Fatalf("n3 is %q", got)
 	}
 	mustRun(t, lab.m[0], "drbdsetup", "detach", "1000", "--diskless=yes")
-	if got, want := lab.state(2), "Inconsistent Secondary Connected:Established:Diskless Connected:SyncTarget:UpToDate"; got != want {
+	if got, want := lab.state(2),
+		"Inconsistent Secondary Connected:Established:Diskless Connected:SyncTarget:UpToDate"; got != want {
 		t.Errorf("n3 is %q, want %q", got, want)
 	}
 	lab.net.FinishResync()
@@ -37,7 +38,8 @@ func TestDRBDResyncFromTwoGenerations(t *testing.T) {
 	lab.recreateMetadata(2)
 	lab.writeData(0, "one")
 	lab.net.Heal("n1", "n3")
-	if got, want := lab.state(2), "Inconsistent Secondary Connected:PausedSyncT:UpToDate Connected:SyncTarget:UpToDate"; got != want {
+	if got, want := lab.state(2),
+		"Inconsistent Secondary Connected:PausedSyncT:UpToDate Connected:SyncTarget:UpToDate"; got != want {
 		t.Fatalf("n3 is %q, want %q", got, want)
 	}
 	lab.net.FinishResync()
@@ -101,7 +103,8 @@ func TestDRBDOutdatedDiskIsSyncSource(t *testing.T) {
 	mustRun(t, lab.m[0], "drbdsetup", "outdate", "1000")
 	lab.recreateMetadata(1)
 	lab.net.HealAll()
-	lab.wantStates("Outdated Secondary Connected:Established:Outdated", "Outdated Secondary Connected:Established:Outdated")
+	lab.wantStates("Outdated Secondary Connected:Established:Outdated",
+		"Outdated Secondary Connected:Established:Outdated")
 	lab.wantOnDisk("late", "late")
 }
 
@@ -116,6 +119,7 @@ func TestDRBDOutdatedIsNewer(t *testing.T) {
 	lab.writeData(0, "newer")
 	mustRun(t, lab.m[0], "drbdsetup", "outdate", "1000")
 	lab.net.HealAll()
-	lab.wantStates("Outdated Secondary Connected:Established:Outdated", "Outdated Secondary Connected:Established:Outdated")
+	lab.wantStates("Outdated Secondary Connected:Established:Outdated",
+		"Outdated Secondary Connected:Established:Outdated")
 	lab.wantOnDisk("newer", "newer")
 }

@@ -30,7 +30,7 @@ func (r *drbdRes) mayPromote(force bool) (code int, reason string) {
 		if r.quorumEnabled() && !v.quorum && !force {
 			return -27, "No quorum"
 		}
-		noData := v.source() == nil || v.stuckConsistent() && v.peerUpToDate() == nil
+		noData := v.source() == nil || (v.stuckConsistent() && v.peerUpToDate() == nil)
 		if noData && (!force || v.md == nil) {
 			return -2, "Need access to UpToDate data"
 		}
@@ -148,8 +148,9 @@ func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Res
 		return refuse("(104) Can not open backing device.")
 	}
 	d := readMD(md)
-	if d == nil || meta == "internal" && d.DeviceBytes != dev.size() {
-		return refuse("(119) No valid meta-data signature found.\n\n\t==> Use 'drbdadm create-md res' to initialize meta-data area. <==\n")
+	if d == nil || (meta == "internal" && d.DeviceBytes != dev.size()) {
+		return refuse("(119) No valid meta-data signature found.\n\n" +
+			"\t==> Use 'drbdadm create-md res' to initialize meta-data area. <==\n")
 	}
 	if d.NodeID >= 0 && d.NodeID != v.res.nodeID {
 		return refuse("(168) The node-id in the meta-data does not match.")
@@ -177,12 +178,14 @@ func (v *drbdVol) attach(lower, meta string, opts map[string]string) *hostio.Res
 }
 
 // finishAttach makes a validated device the volume's disk.
-func (v *drbdVol) finishAttach(dev, mdDev *Device, d *drbdMD, lower, meta string, opts map[string]string, maxKiB int64) {
+func (v *drbdVol) finishAttach(
+	dev, mdDev *Device, d *drbdMD, lower, meta string, opts map[string]string, maxKiB int64,
+) {
 	d.NodeID = v.res.nodeID
 	if d.Device == 0 {
 		d.Device = v.res.d.net.newUUID()
 	}
-	d.CrashedPrimary = d.CrashedPrimary || d.Unclean && d.Primary
+	d.CrashedPrimary = d.CrashedPrimary || (d.Unclean && d.Primary)
 	d.Unclean = true
 	v.md, v.lower, v.meta, v.opts = d, lower, meta, opts
 	dev.holders[v.dev.kname()], mdDev.holders[v.dev.kname()] = true, true

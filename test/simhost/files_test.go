@@ -77,7 +77,8 @@ func TestSpaceIsCounted(t *testing.T) {
 	if free := m.FreeBytes("/srv"); free != 512<<10 {
 		t.Errorf("free after fallocate = %d", free)
 	}
-	if res := runCmd(t, m, "fallocate", "--offset=512K", "--length=600K", "/srv/a"); !strings.Contains(string(res.Stderr), "No space left") {
+	if res := runCmd(t, m, "fallocate", "--offset=512K", "--length=600K",
+		"/srv/a"); !strings.Contains(string(res.Stderr), "No space left") {
 		t.Errorf("fallocate on a full file system: %+v", res)
 	}
 	if err := m.HardLink("/srv/a", "/srv/b"); err != nil {
@@ -106,7 +107,8 @@ func TestSpaceNeverLeaks(t *testing.T) {
 			case 0:
 				argv = []string{"truncate", fmt.Sprintf("--size=%d", rapid.IntRange(0, 1<<19).Draw(t, "size")), name()}
 			case 1:
-				argv = []string{"fallocate", fmt.Sprintf("--length=%d", rapid.IntRange(1, 1<<19).Draw(t, "size")), name()}
+				argv = []string{"fallocate", fmt.Sprintf("--length=%d",
+					rapid.IntRange(1, 1<<19).Draw(t, "size")), name()}
 			case 2:
 				argv = []string{"cp", "--reflink=always", "--no-target-directory", name(), name()}
 			case 3:

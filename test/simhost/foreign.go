@@ -52,7 +52,8 @@ func (n *inode) fingerprint() string {
 	if n == nil {
 		return "gone"
 	}
-	return fmt.Sprintf("inode %d size %d alloc %d links %d data %q writes %d", n.ino, n.size, n.alloc, n.nlink, n.data, n.content.writes)
+	return fmt.Sprintf("inode %d size %d alloc %d links %d data %q writes %d",
+		n.ino, n.size, n.alloc, n.nlink, n.data, n.content.writes)
 }
 
 // PlantFile creates a foreign file and guards it. kind is 'f' (file), 'd' (directory) or 'l' (symbolic link).
@@ -105,7 +106,8 @@ func (m *Machine) PlantLoop(p string, offset int64) (device string, err error) {
 			if now != l {
 				return "detached"
 			}
-			return fmt.Sprintf("inode %d size %d autoclear %v writes %d", l.node.ino, l.dev.SizeBytes, l.autoclear, l.node.content.writes)
+			return fmt.Sprintf("inode %d size %d autoclear %v writes %d",
+				l.node.ino, l.dev.SizeBytes, l.autoclear, l.node.content.writes)
 		})
 	})
 	return device, err

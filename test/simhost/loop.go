@@ -44,7 +44,12 @@ func (m *Machine) attachLoop(p string, node *inode) *loop {
 		n++
 	}
 	l := &loop{number: n, node: node, path: p}
-	l.dev = m.addDevice(&Device{Path: fmt.Sprintf("/dev/loop%d", n), SizeBytes: l.capacity(), Type: "loop", Content: node.content})
+	l.dev = m.addDevice(&Device{
+		Path:      fmt.Sprintf("/dev/loop%d", n),
+		SizeBytes: l.capacity(),
+		Type:      "loop",
+		Content:   node.content,
+	})
 	l.dev.loop = l
 	m.loops[n] = l
 	node.opens++

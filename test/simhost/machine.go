@@ -65,7 +65,8 @@ func NewMachine(name string) *Machine {
 	for _, dir := range []string{"/dev", "/etc", "/tmp", "/var/lib", "/run"} {
 		m.files.mkdirAll(dir)
 	}
-	for _, table := range []map[string]Tool{coreTools(), findTools(), loopTools(), blockTools(), mkfsTools(), userTools()} {
+	for _, table := range []map[string]Tool{coreTools(), findTools(), loopTools(), blockTools(), mkfsTools(),
+		userTools()} {
 		for name, t := range table {
 			m.Register(name, t)
 		}

@@ -139,7 +139,7 @@ func TestAfterChangeCountsChanges(t *testing.T) {
 		m.SetFaults(nil)
 		m.Restart()
 		files, err := m.Glob(bg, "/tmp/*")
-		if err != nil || len(files) != min(n, 3) && n < 3 {
+		if err != nil || (len(files) != min(n, 3) && n < 3) {
 			t.Errorf("crash after %d changes leaves %v (%d writes were acknowledged), %v", n, files, done, err)
 		}
 	}
@@ -200,7 +200,8 @@ func TestUnknownCommandLinesFail(t *testing.T) {
 	}
 	for _, argv := range [][]string{
 		{"truncate", "--reference=/tmp/a", "/tmp/b"}, {"losetup", "--all"}, {"df", "/tmp"}, {"cp", "/tmp/a", "/tmp/b"},
-		{"lsblk"}, {"blkid", "/dev/sda"}, {"find", "/tmp", "-delete"}, {"losetup", "--list", "--json", "--output", "NOSUCH"},
+		{"lsblk"}, {"blkid", "/dev/sda"}, {"find", "/tmp", "-delete"},
+		{"losetup", "--list", "--json", "--output", "NOSUCH"},
 	} {
 		if argv[0] == "losetup" && len(argv) > 2 {
 			mustWrite(t, m, "/tmp/img", "x")
@@ -234,7 +235,8 @@ func TestConcurrentUse(t *testing.T) {
 			for range 20 {
 				for _, argv := range [][]string{
 					{"truncate", "--size=1M", img}, {"losetup", "--find", "--show", "--nooverlap", img},
-					{"losetup", "--list", "--json", "--output", "NAME,BACK-FILE"}, {"df", "--block-size=1K", "--output=size", "/tmp"},
+					{"losetup", "--list", "--json", "--output", "NAME,BACK-FILE"},
+					{"df", "--block-size=1K", "--output=size", "/tmp"},
 				} {
 					if _, err := p.Run(bg, hostio.Command(argv...)); err != nil {
 						t.Error(err)
@@ -249,7 +251,8 @@ func TestConcurrentUse(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if got := mustRun(t, m, "losetup", "--list", "--json", "--output", "NAME"); got != "{\n   \"loopdevices\": [\n   ]\n}\n" {
+	if got := mustRun(t, m, "losetup", "--list", "--json", "--output",
+		"NAME"); got != "{\n   \"loopdevices\": [\n   ]\n}\n" {
 		t.Errorf("loop devices left: %s", got)
 	}
 }

@@ -33,7 +33,8 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 				var got []string
 				ended := make(chan error, 1)
 				go func() {
-					ended <- process.Stream(ctx, hostio.Command("drbdsetup", "events2", "--statistics"), func(l string) { got = append(got, l) })
+					ended <- process.Stream(ctx, hostio.Command("drbdsetup", "events2", "--statistics"),
+						func(l string) { got = append(got, l) })
 				}()
 				synctest.Wait()
 				if n := len(got); n < 4 || got[n-1] != "exists -" {
@@ -62,7 +63,8 @@ func TestStreamOfDRBDEvents(t *testing.T) {
 
 func TestStreamRejectsUnsupportedCommands(t *testing.T) {
 	m := newDRBDLab(t, 1, 1).m[0]
-	for _, argv := range [][]string{{"drbdsetup", "status"}, {"drbdsetup", "events2"}, {"drbdsetup", "events2", "--statistics", "--guess"}} {
+	for _, argv := range [][]string{{"drbdsetup", "status"}, {"drbdsetup", "events2"},
+		{"drbdsetup", "events2", "--statistics", "--guess"}} {
 		if err := m.Stream(bg, hostio.Command(argv...), func(string) {}); err == nil {
 			t.Errorf("Stream(%q) succeeded, want an error", argv)
 		}

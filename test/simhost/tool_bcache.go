@@ -97,13 +97,17 @@ func (b *Bcache) modprobe(c hostio.Cmd) hostio.Result {
 }
 
 func (b *Bcache) makeBcache(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(c, "h|help", "C|cache", "B|bdev", "w|block:", "b|bucket:", "cset-uuid:", "o|data-offset:", "writeback",
+	o, bad := parseArgs(c, "h|help", "C|cache", "B|bdev", "w|block:", "b|bucket:", "cset-uuid:", "o|data-offset:",
+		"writeback",
 		"discard", "cache_replacement_policy:")
 	if bad != nil {
 		return *bad
 	}
 	if o.has("help") || len(o.rest) != 1 {
-		return hostio.Result{ExitCode: 1, Stdout: []byte("Usage: make-bcache [options] device\n\t    --cset-uuid\t\tUUID for the cache set\n")}
+		return hostio.Result{
+			ExitCode: 1,
+			Stdout:   []byte("Usage: make-bcache [options] device\n\t    --cset-uuid\t\tUUID for the cache set\n"),
+		}
 	}
 	d := b.m.findDevice(o.rest[0])
 	switch {
@@ -167,8 +171,13 @@ func (s *bcached) start() {
 	for s.b.m.findDevice(fmt.Sprintf("/dev/bcache%d", n)) != nil {
 		n++
 	}
-	s.top = s.b.m.addDevice(&Device{Path: fmt.Sprintf("/dev/bcache%d", n), SizeBytes: s.lower.SizeBytes - superKiB<<10, Type: "disk",
-		Parents: []string{s.lower.Path}, Content: &Content{via: s}})
+	s.top = s.b.m.addDevice(&Device{
+		Path:      fmt.Sprintf("/dev/bcache%d", n),
+		SizeBytes: s.lower.SizeBytes - superKiB<<10,
+		Type:      "disk",
+		Parents:   []string{s.lower.Path},
+		Content:   &Content{via: s},
+	})
 	s.updateSysfs()
 }
 
@@ -180,9 +189,12 @@ func (s *bcached) updateSysfs() {
 	}
 	dir := path.Join(bcacheDir, s.uuid, "bdev0")
 	modes := "writethrough writeback writearound none"
-	for file, value := range map[string]string{"state": state, "cache_mode": strings.Replace(modes, s.mode, "["+s.mode+"]", 1),
-		"writeback_percent": s.percent, "writeback_delay": "30", "writeback_running": "1", "dirty_data": fmt.Sprintf("%d.0k", 4*len(s.dirty())),
-		"stop": "", "dev/size": strconv.FormatInt(s.top.SizeBytes/512, 10), "dev/uevent": "MAJOR=252\nDEVNAME=" + s.top.kname()} {
+	for file, value := range map[string]string{"state": state,
+		"cache_mode":        strings.Replace(modes, s.mode, "["+s.mode+"]", 1),
+		"writeback_percent": s.percent, "writeback_delay": "30", "writeback_running": "1",
+		"dirty_data": fmt.Sprintf("%d.0k", 4*len(s.dirty())),
+		"stop":       "", "dev/size": strconv.FormatInt(s.top.SizeBytes/512, 10),
+		"dev/uevent": "MAJOR=252\nDEVNAME=" + s.top.kname()} {
 		s.b.put(path.Join(dir, file), value)
 	}
 	s.b.m.files.rmdir(path.Join(dir, "dev/holders"))

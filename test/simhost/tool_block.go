@@ -37,7 +37,8 @@ func blockdev(m *Machine, c hostio.Cmd) hostio.Result {
 // fsType returns the signature that blkid and lsblk report for a device.
 func fsType(d *Device) string {
 	for _, s := range []struct{ mark, shown string }{
-		{markBcache, "bcache"}, {"drbd-md", "drbd"}, {"luks", "crypto_LUKS"}, {"lvm", "LVM2_member"}, {"zfs", "zfs_member"},
+		{markBcache, "bcache"}, {"drbd-md", "drbd"}, {"luks", "crypto_LUKS"}, {"lvm", "LVM2_member"},
+		{"zfs", "zfs_member"},
 	} {
 		if d.content().Get(s.mark) != "" {
 			return s.shown

@@ -41,7 +41,7 @@ func truncate(m *Machine, c hostio.Cmd) hostio.Result {
 	case node.kind == 'd':
 		return fail(1, "truncate: cannot open '%s' for writing: Is a directory", o.rest[0])
 	}
-	if atLeast && node.size >= size || node.size == size {
+	if (atLeast && node.size >= size) || node.size == size {
 		return ok("")
 	}
 	m.resize(node, size)
@@ -127,7 +127,14 @@ func df(m *Machine, c hostio.Cmd) hostio.Result {
 	}
 	var res hostio.Result
 	cols := strings.Split(o.set["output"], ",")
-	heads := map[string]string{"fstype": "Type", "size": "1K-blocks", "avail": "Avail", "used": "Used", "file": "File", "target": "Mounted on"}
+	heads := map[string]string{
+		"fstype": "Type",
+		"size":   "1K-blocks",
+		"avail":  "Avail",
+		"used":   "Used",
+		"file":   "File",
+		"target": "Mounted on",
+	}
 	for i, col := range cols {
 		res.Stdout = fmt.Appendf(res.Stdout, "%s%-9s", strings.Repeat(" ", min(i, 1)), heads[col])
 	}
@@ -185,7 +192,9 @@ func cp(m *Machine, c hostio.Cmd) hostio.Result {
 			return fail(1, "cp: error writing '%s': No space left on device", o.rest[1])
 		}
 	}
-	m.files.notSynced(dst, func() { dst.size, dst.alloc, dst.data, dst.content = old.size, old.alloc, old.data, old.content })
+	m.files.notSynced(dst, func() {
+		dst.size, dst.alloc, dst.data, dst.content = old.size, old.alloc, old.data, old.content
+	})
 	m.changed()
 	return ok("")
 }

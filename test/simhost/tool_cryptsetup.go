@@ -42,17 +42,21 @@ func (l *LUKS) cryptActions() map[string]struct {
 	}
 	common := []string{"q|batch-mode", "T|tries:", "d|key-file:", "M|type:", "t|timeout:", "v|verbose"}
 	with := func(more ...string) []string { return append(slices.Clone(common), more...) }
-	pbkdf := []string{"pbkdf:", "pbkdf-memory:", "pbkdf-parallel:", "pbkdf-force-iterations:", "i|iter-time:", "h|hash:"}
-	open := action{l.openContainer, 2, with("allow-discards", "r|readonly", "disable-keyring", "test-passphrase", "persistent",
+	pbkdf := []string{"pbkdf:", "pbkdf-memory:", "pbkdf-parallel:", "pbkdf-force-iterations:",
+		"i|iter-time:", "h|hash:"}
+	open := action{l.openContainer, 2, with("allow-discards", "r|readonly", "disable-keyring", "test-passphrase",
+		"persistent",
 		"perf-no_read_workqueue", "perf-no_write_workqueue", "perf-same_cpu_crypt", "perf-submit_from_crypt_cpus")}
 	closing := action{l.closeContainer, 1, common}
 	erase := action{l.erase, 1, common}
 	return map[string]action{
-		"luksFormat": {l.format, 1, with(append(pbkdf, "c|cipher:", "s|key-size:", "sector-size:", "uuid:", "label:", "o|offset:",
-			"luks2-metadata-size:", "luks2-keyslots-size:", "use-urandom", "use-random")...)},
+		"luksFormat": {l.format, 1,
+			with(append(pbkdf, "c|cipher:", "s|key-size:", "sector-size:", "uuid:", "label:", "o|offset:",
+				"luks2-metadata-size:", "luks2-keyslots-size:", "use-urandom", "use-random")...)},
 		"refresh":       {l.refresh, 1, open.spec},
 		"luksRemoveKey": {l.removeKey, 1, common},
-		"open":          open, "luksOpen": open, "close": closing, "luksClose": closing, "erase": erase, "luksErase": erase,
+		"open":          open, "luksOpen": open, "close": closing, "luksClose": closing, "erase": erase,
+		"luksErase":     erase,
 		"resize":        {l.resize, 1, with("b|size:", "device-size:")},
 		"status":        {l.status, 1, common},
 		"isLuks":        {l.isLuks, 1, common},
@@ -79,7 +83,7 @@ func (l *LUKS) cryptsetup(c hostio.Cmd) hostio.Result {
 		if len(o.rest) == 0 || o.rest[0] != w {
 			return usage(c, "an option value that equals the name of an action")
 		}
-		if len(o.rest) != a.args+1 && !o.has("test-passphrase") || len(o.rest) < 2 {
+		if (len(o.rest) != a.args+1 && !o.has("test-passphrase")) || len(o.rest) < 2 {
 			return usage(c, "this number of arguments")
 		}
 		return a.do(&cryptCall{cmd: c, o: o, args: o.rest[1:], in: c.Stdin})
@@ -151,7 +155,12 @@ func (l *LUKS) format(c *cryptCall) hostio.Result {
 
 // applyOptions applies the options of luksFormat and reports whether they are valid.
 func (h *luksHeader) applyOptions(o options) bool {
-	for name, to := range map[string]*string{"uuid": &h.UUID, "label": &h.Label, "cipher": &h.Cipher, "pbkdf": &h.PBKDF} {
+	for name, to := range map[string]*string{
+		"uuid":   &h.UUID,
+		"label":  &h.Label,
+		"cipher": &h.Cipher,
+		"pbkdf":  &h.PBKDF,
+	} {
 		if v, given := o.set[name]; given {
 			*to = v
 		}
@@ -218,8 +227,14 @@ func (l *LUKS) openContainer(c *cryptCall) hostio.Result {
 	if test {
 		return ok("")
 	}
-	l.activate(&mapping{name: c.args[1], lower: d.Path, header: h, readOnly: c.o.has("readonly"), discards: c.o.has("allow-discards"),
-		keyring: h.Type == "luks2" && !c.o.has("disable-keyring")})
+	l.activate(&mapping{
+		name:     c.args[1],
+		lower:    d.Path,
+		header:   h,
+		readOnly: c.o.has("readonly"),
+		discards: c.o.has("allow-discards"),
+		keyring:  h.Type == "luks2" && !c.o.has("disable-keyring"),
+	})
 	return ok("")
 }
 
@@ -416,7 +431,8 @@ func (l *LUKS) status(c *cryptCall) hostio.Result {
 	if d := l.m.findDevice(p.lower); d != nil {
 		lower = dmPath(d)
 	}
-	return ok("/dev/mapper/%s is active%s.\n  type:    %s\n  cipher:  %s\n  keysize: %d bits\n  key location: %s\n  device:  %s\n"+
+	return ok("/dev/mapper/%s is active%s.\n  type:    %s\n  cipher:  %s\n  keysize: %d bits\n  key location: %s\n"+
+		"  device:  %s\n"+
 		"  sector size:  %d\n  offset:  %d sectors\n  size:    %d sectors\n  mode:    %s\n",
 		name, use, strings.ToUpper(p.header.Type), p.header.Cipher, p.header.KeyBits, key, lower,
 		p.header.SectorBytes, p.header.OffsetBytes/512, p.dev.SizeBytes/512, mode)
@@ -435,13 +451,17 @@ func (l *LUKS) luksDump(c *cryptCall) hostio.Result {
 		label = "(no label)"
 	}
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "LUKS header information\nVersion:       \t%s\nEpoch:         \t%d\nMetadata area: \t16384 [bytes]\n"+
-		"Keyslots area: \t%d [bytes]\nUUID:          \t%s\nLabel:         \t%s\nSubsystem:     \t(no subsystem)\nFlags:       \t(no flags)\n\n",
+	fmt.Fprintf(&b, "LUKS header information\nVersion:       \t%s\nEpoch:         \t%d\nMetadata area: "+
+		"\t16384 [bytes]\n"+
+		"Keyslots area: \t%d [bytes]\nUUID:          \t%s\nLabel:         \t%s\nSubsystem:     \t(no subsystem)\n"+
+		"Flags:       \t(no flags)\n\n",
 		strings.TrimPrefix(h.Type, "luks"), h.Epoch, h.OffsetBytes-32<<10, h.UUID, label)
-	fmt.Fprintf(&b, "Data segments:\n  0: crypt\n\toffset: %d [bytes]\n\tlength: (whole device)\n\tcipher: %s\n\tsector: %d [bytes]\n\nKeyslots:\n",
+	fmt.Fprintf(&b, "Data segments:\n  0: crypt\n\toffset: %d [bytes]\n\tlength: (whole device)\n\tcipher: %s\n"+
+		"\tsector: %d [bytes]\n\nKeyslots:\n",
 		h.OffsetBytes, h.Cipher, h.SectorBytes)
 	for _, n := range slices.Sorted(maps.Keys(h.Slots)) {
-		fmt.Fprintf(&b, "  %d: %s\n\tKey:        %d bits\n\tPriority:   normal\n\tCipher:     %s\n\tCipher key: %d bits\n\tPBKDF:      %s\n\tDigest ID:  0\n",
+		fmt.Fprintf(&b, "  %d: %s\n\tKey:        %d bits\n\tPriority:   normal\n\tCipher:     %s\n\tCipher key: "+
+			"%d bits\n\tPBKDF:      %s\n\tDigest ID:  0\n",
 			n, h.Type, h.KeyBits, h.Cipher, h.KeyBits, h.PBKDF)
 	}
 	b.WriteString("Tokens:\nDigests:\n  0: pbkdf2\n\tHash:       sha256\n")
@@ -454,18 +474,43 @@ func (h luksHeader) dumpJSON() hostio.Result {
 	slots, used := object{}, []string{}
 	for n := range h.Slots {
 		used = append(used, strconv.Itoa(n))
-		slots[strconv.Itoa(n)] = object{"type": h.Type, "key_size": h.KeyBits / 8,
-			"af":   object{"type": "luks1", "stripes": 4000, "hash": "sha256"},
-			"area": object{"type": "raw", "offset": "32768", "size": "258048", "encryption": h.Cipher, "key_size": h.KeyBits / 8},
-			"kdf":  object{"type": h.PBKDF, "hash": "sha256", "iterations": 1000, "salt": salt}}
+		slots[strconv.Itoa(n)] = object{
+			"type":     h.Type,
+			"key_size": h.KeyBits / 8,
+			"af":       object{"type": "luks1", "stripes": 4000, "hash": "sha256"},
+			"area": object{
+				"type":       "raw",
+				"offset":     "32768",
+				"size":       "258048",
+				"encryption": h.Cipher,
+				"key_size":   h.KeyBits / 8,
+			},
+			"kdf": object{"type": h.PBKDF, "hash": "sha256", "iterations": 1000, "salt": salt},
+		}
 	}
 	slices.Sort(used)
-	data, err := json.MarshalIndent(object{"keyslots": slots, "tokens": object{},
-		"segments": object{"0": object{"type": "crypt", "offset": strconv.FormatInt(h.OffsetBytes, 10), "size": "dynamic", "iv_tweak": "0",
-			"encryption": h.Cipher, "sector_size": h.SectorBytes}},
-		"digests": object{"0": object{"type": "pbkdf2", "keyslots": used, "segments": []string{"0"}, "hash": "sha256", "iterations": 1000,
-			"salt": salt, "digest": salt}},
-		"config": object{"json_size": "12288", "keyslots_size": strconv.FormatInt(h.OffsetBytes-32<<10, 10)}}, "", "  ")
+	data, err := json.MarshalIndent(object{
+		"keyslots": slots,
+		"tokens":   object{},
+		"segments": object{"0": object{
+			"type":        "crypt",
+			"offset":      strconv.FormatInt(h.OffsetBytes, 10),
+			"size":        "dynamic",
+			"iv_tweak":    "0",
+			"encryption":  h.Cipher,
+			"sector_size": h.SectorBytes,
+		}},
+		"digests": object{"0": object{
+			"type":       "pbkdf2",
+			"keyslots":   used,
+			"segments":   []string{"0"},
+			"hash":       "sha256",
+			"iterations": 1000,
+			"salt":       salt,
+			"digest":     salt,
+		}},
+		"config": object{"json_size": "12288", "keyslots_size": strconv.FormatInt(h.OffsetBytes-32<<10, 10)},
+	}, "", "  ")
 	if err != nil {
 		return fail(cryptBad, "%v", err)
 	}

@@ -162,7 +162,8 @@ func (c *cached) writeBack(n int) {
 }
 
 func (c *Caches) dmsetup(cmd hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(cmd, "target:", "C|columns", "c", "noheadings", "o|options:", "separator:", "f|force", "retry", "showkeys",
+	o, bad := parseArgs(cmd, "target:", "C|columns", "c", "noheadings", "o|options:", "separator:", "f|force",
+		"retry", "showkeys",
 		"u|uuid:", "table:", "noflush")
 	if bad != nil {
 		return *bad
@@ -203,12 +204,14 @@ func (c *Caches) list(cmd hostio.Cmd, o options) hostio.Result {
 		switch {
 		case o.rest[0] == "info" && o.set["options"] == "name,uuid,open,suspended":
 			state := map[bool]string{true: "Suspended", false: "Active"}[d.suspended]
-			res.Stdout = fmt.Appendf(res.Stdout, "%s\n", strings.Join([]string{name, d.uuid, strconv.Itoa(len(d.dev.holders)), state}, o.set["separator"]))
+			res.Stdout = fmt.Appendf(res.Stdout, "%s\n",
+				strings.Join([]string{name, d.uuid, strconv.Itoa(len(d.dev.holders)), state}, o.set["separator"]))
 		case o.rest[0] == "info":
 			return usage(cmd, "columns")
 		case o.set["target"] != d.table.target:
 		case o.rest[0] == "table":
-			res.Stdout = fmt.Appendf(res.Stdout, "%s: 0 %d %s %s\n", name, d.table.sectors, d.table.target, strings.Join(d.table.words, " "))
+			res.Stdout = fmt.Appendf(res.Stdout, "%s: 0 %d %s %s\n",
+				name, d.table.sectors, d.table.target, strings.Join(d.table.words, " "))
 		case o.rest[0] == "status":
 			res.Stdout = fmt.Appendf(res.Stdout, "%s: 0 %d %s %s\n", name, d.table.sectors, d.table.target, d.status())
 		default:
@@ -252,7 +255,8 @@ func (d *cached) status() string {
 		// Each poll writes back one block.
 		defer d.writeBack(1)
 	}
-	return fmt.Sprintf("8 30/3072 %s 2/20 1 2 3 4 0 2 %d 1 %s 2 migration_threshold 2048 %s 0 rw -", d.table.words[3], n, d.table.words[5], d.table.words[at])
+	return fmt.Sprintf("8 30/3072 %s 2/20 1 2 3 4 0 2 %d 1 %s 2 migration_threshold 2048 %s 0 rw -",
+		d.table.words[3], n, d.table.words[5], d.table.words[at])
 }
 
 func (c *Caches) create(cmd hostio.Cmd, o options) hostio.Result {
@@ -268,7 +272,8 @@ func (c *Caches) create(cmd hostio.Cmd, o options) hostio.Result {
 	for _, p := range all {
 		d := c.find(p)
 		if d == nil {
-			return fail(1, "device-mapper: reload ioctl on %s  failed: No such device or address\nCommand failed.", name)
+			return fail(1, "device-mapper: reload ioctl on %s  failed: No such device or address\nCommand failed.",
+				name)
 		}
 		if d.isOpen() {
 			return fail(1, "device-mapper: reload ioctl on %s  failed: Device or resource busy\nCommand failed.", name)
@@ -286,8 +291,14 @@ func (c *Caches) create(cmd hostio.Cmd, o options) hostio.Result {
 		return fail(1, "device-mapper: reload ioctl on %s  failed: Invalid argument\nCommand failed.", name)
 	}
 	d := &cached{c: c, name: name, uuid: o.set["uuid"], table: t}
-	d.dev = c.m.addDevice(&Device{Path: "/dev/mapper/" + name, KName: c.m.nextDM(), SizeBytes: t.sectors * 512, Type: "dm",
-		Parents: all, Content: &Content{via: d}})
+	d.dev = c.m.addDevice(&Device{
+		Path:      "/dev/mapper/" + name,
+		KName:     c.m.nextDM(),
+		SizeBytes: t.sectors * 512,
+		Type:      "dm",
+		Parents:   all,
+		Content:   &Content{via: d},
+	})
 	c.devs[name] = d
 	c.m.changed()
 	return ok("")
@@ -314,7 +325,8 @@ func (c *Caches) change(cmd hostio.Cmd, o options, d *cached) hostio.Result {
 		d.writeBack(1 << 20)
 	case "remove":
 		if d.dev.isOpen() {
-			return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.", d.name)
+			return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.",
+				d.name)
 		}
 		c.drop(d.name)
 	default:

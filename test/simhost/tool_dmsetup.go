@@ -13,7 +13,8 @@ const dmMajor = 253
 
 // dmsetup models ls, table, info and remove.
 func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(c, "target:", "C|columns", "c", "noheadings", "o|options:", "separator:", "f|force", "retry", "showkeys")
+	o, bad := parseArgs(c, "target:", "C|columns", "c", "noheadings", "o|options:", "separator:", "f|force",
+		"retry", "showkeys")
 	if bad != nil {
 		return *bad
 	}
@@ -33,7 +34,9 @@ func (l *LUKS) dmsetup(c hostio.Cmd) hostio.Result {
 	}
 	named := len(o.rest) > 1
 	if named {
-		found = slices.DeleteFunc(found, func(d *Device) bool { return dmNameOf(d) != strings.TrimPrefix(o.rest[1], "/dev/mapper/") })
+		found = slices.DeleteFunc(found, func(d *Device) bool {
+			return dmNameOf(d) != strings.TrimPrefix(o.rest[1], "/dev/mapper/")
+		})
 		if len(found) == 0 {
 			return fail(1, "Device %s not found\nCommand failed.", o.rest[1])
 		}
@@ -71,7 +74,8 @@ func (l *LUKS) dmRemove(c hostio.Cmd, d *Device, named bool) hostio.Result {
 	case !named || d.Type != "crypt":
 		return usage(c, "removal of this device")
 	case d.isOpen():
-		return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.", dmNameOf(d))
+		return fail(1, "device-mapper: remove ioctl on %s  failed: Device or resource busy\nCommand failed.",
+			dmNameOf(d))
 	}
 	l.drop(dmNameOf(d))
 	return ok("")
@@ -106,7 +110,8 @@ func (l *LUKS) dmTable(d *Device) string {
 	if p.keyring {
 		key = fmt.Sprintf(":%d:logon:cryptsetup:%s-d0", p.header.KeyBits/8, p.header.UUID)
 	}
-	table := fmt.Sprintf("0 %d crypt %s %s 0 %s %d", d.size()/512, p.header.Cipher, key, below, p.header.OffsetBytes/512)
+	table := fmt.Sprintf("0 %d crypt %s %s 0 %s %d",
+		d.size()/512, p.header.Cipher, key, below, p.header.OffsetBytes/512)
 	if p.discards {
 		table += " 1 allow_discards"
 	}
@@ -115,14 +120,16 @@ func (l *LUKS) dmTable(d *Device) string {
 
 func (l *LUKS) dmUUID(d *Device) string {
 	if p := l.open[dmNameOf(d)]; p != nil {
-		return "CRYPT-" + strings.ToUpper(p.header.Type) + "-" + strings.ReplaceAll(p.header.UUID, "-", "") + "-" + p.name
+		return "CRYPT-" + strings.ToUpper(p.header.Type) + "-" + strings.ReplaceAll(p.header.UUID, "-", "") +
+			"-" + p.name
 	}
 	return "LVM-" + d.kname()
 }
 
 func (l *LUKS) dmInfo(d *Device, o options) (string, bool) {
 	if !o.has("c") && !o.has("columns") {
-		return fmt.Sprintf("Name:              %s\nState:             ACTIVE\nRead Ahead:        256\nTables present:    LIVE\n"+
+		return fmt.Sprintf("Name:              %s\nState:             ACTIVE\nRead Ahead:        256\n"+
+			"Tables present:    LIVE\n"+
 			"Open count:        %d\nEvent number:      0\nMajor, minor:      %s\nNumber of targets: 1\nUUID: %s\n\n",
 			dmNameOf(d), len(d.holders), strings.Replace(dmNumber(d), ":", ", ", 1), l.dmUUID(d)), true
 	}
@@ -133,8 +140,15 @@ func (l *LUKS) dmInfo(d *Device, o options) (string, bool) {
 	if s, given := o.set["separator"]; given {
 		sep = s
 	}
-	cells := map[string]string{"name": dmNameOf(d), "uuid": l.dmUUID(d), "open": fmt.Sprint(len(d.holders)), "blkdevname": d.kname(),
-		"devno": dmNumber(d), "subsystem": strings.ToUpper(d.Type), "suspended": "Active"}
+	cells := map[string]string{
+		"name":       dmNameOf(d),
+		"uuid":       l.dmUUID(d),
+		"open":       fmt.Sprint(len(d.holders)),
+		"blkdevname": d.kname(),
+		"devno":      dmNumber(d),
+		"subsystem":  strings.ToUpper(d.Type),
+		"suspended":  "Active",
+	}
 	var row []string
 	for col := range strings.SplitSeq(o.set["options"], ",") {
 		v, known := cells[col]

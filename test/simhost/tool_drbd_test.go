@@ -66,7 +66,8 @@ func TestDRBDResync(t *testing.T) {
 	lab.wantOnDisk("two", "one")
 	lab.net.HoldResync(true)
 	lab.net.Heal("n1", "n2")
-	lab.wantStates("UpToDate Secondary Connected:SyncSource:Inconsistent", "Inconsistent Secondary Connected:SyncTarget:UpToDate")
+	lab.wantStates("UpToDate Secondary Connected:SyncSource:Inconsistent",
+		"Inconsistent Secondary Connected:SyncTarget:UpToDate")
 	if got := lab.m[1].Mark(drbdDev, MarkData); got != "two" {
 		t.Errorf("a node in resync reads %q", got)
 	}
@@ -171,13 +172,15 @@ func TestDRBDForcedPrimaryOfOutdated(t *testing.T) {
 			mustRun(t, lab.m[i], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "outdate")
 		}
 		lab.adjust()
-		lab.wantStates("Outdated Secondary Connected:Established:Outdated", "Outdated Secondary Connected:Established:Outdated")
+		lab.wantStates("Outdated Secondary Connected:Established:Outdated",
+			"Outdated Secondary Connected:Established:Outdated")
 		return lab
 	}
 	lab := outdated(t)
 	mustRun(t, lab.m[0], "drbdsetup", "primary", "web", "--force")
 	mustRun(t, lab.m[0], "drbdsetup", "secondary", "web")
-	lab.wantStates("UpToDate Secondary Connected:WFBitMapS:Outdated", "Outdated Secondary Connected:Established:UpToDate")
+	lab.wantStates("UpToDate Secondary Connected:WFBitMapS:Outdated",
+		"Outdated Secondary Connected:Established:UpToDate")
 
 	lab = outdated(t)
 	mustRun(t, lab.m[0], "drbdsetup", "disconnect", "web", "1")
@@ -220,7 +223,8 @@ func TestDRBDResize(t *testing.T) {
 	// If the backing device grows while it is detached, the metadata has to be moved first.
 	mustRun(t, lab.m[0], "drbdsetup", "down", "web")
 	wantExit(t, 0, runLVM(t, lab.m[0], "lvextend", "--size", "589824k", "vg/web_00000"))
-	if got := mustRun(t, lab.m[0], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal", "dump-md"); !strings.Contains(got, "### Device seems to have been resized!") {
+	if got := mustRun(t, lab.m[0], "drbdmeta", "--force", "1000", "v09", lowerDev, "internal",
+		"dump-md"); !strings.Contains(got, "### Device seems to have been resized!") {
 		t.Errorf("dump-md: %s", got)
 	}
 	wantExit(t, 1, runCmd(t, lab.m[0], "drbdadm", "adjust", "web"))
@@ -273,7 +277,8 @@ func TestDRBDAdjust(t *testing.T) {
 func TestDRBDMetaErrors(t *testing.T) {
 	lab := newDRBDLab(t, 2, 2)
 	meta := func(args ...string) hostio.Result {
-		return runCmd(t, lab.m[0], append([]string{"drbdmeta", "--force", "1000", "v09", lowerDev, "internal"}, args...)...)
+		return runCmd(t, lab.m[0], append([]string{"drbdmeta", "--force", "1000", "v09", lowerDev, "internal"},
+			args...)...)
 	}
 	res := meta("dump-md")
 	if wantExit(t, 1, res); string(res.Stderr) != "No valid meta data found\n" {
@@ -285,7 +290,8 @@ func TestDRBDMetaErrors(t *testing.T) {
 	wantExit(t, 64, meta("create-md"))
 	wantExit(t, 10, meta("get-gi"))
 	lab.setup(true)
-	wantExit(t, 1, runCmd(t, lab.m[0], "drbdmeta", "1000", "v09", lowerDev, "internal", "create-md", "7")) // would prompt for confirmation
+	// would prompt for confirmation
+	wantExit(t, 1, runCmd(t, lab.m[0], "drbdmeta", "1000", "v09", lowerDev, "internal", "create-md", "7"))
 	lab.adjust()
 	wantExit(t, 20, meta("create-md", "7"))
 	wantExit(t, 20, meta("wipe-md"))
@@ -327,7 +333,8 @@ func TestDRBDFaults(t *testing.T) {
 			lab.m[1].SetFaults(AfterChange(n, Fault{Kind: kind}))
 			for range 2 { // the first round may be interrupted
 				for _, argv := range [][]string{
-					{"lvchange", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--activate", "y", "vg/web_00000"},
+					{"lvchange", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--activate", "y",
+						"vg/web_00000"},
 					{"drbdadm", "adjust", "web"},
 				} {
 					if _, err := lab.m[1].Run(bg, hostio.Command(argv...)); err != nil {

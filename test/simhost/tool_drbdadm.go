@@ -16,7 +16,11 @@ import (
 func NewDRBD(m *Machine, net *Network) *DRBD {
 	d := &DRBD{m: m, net: net, res: map[string]*drbdRes{}, reported: map[string]string{}}
 	m.mu = &net.mu
-	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{"drbdadm": d.drbdadm, "drbdsetup": d.drbdsetup, "drbdmeta": d.drbdmeta} {
+	for name, t := range map[string]func(c hostio.Cmd) hostio.Result{
+		"drbdadm":   d.drbdadm,
+		"drbdsetup": d.drbdsetup,
+		"drbdmeta":  d.drbdmeta,
+	} {
 		m.Register(name, func(_ *Machine, c hostio.Cmd) hostio.Result {
 			res := t(c)
 			if !isReadOnly(c) {
@@ -45,7 +49,8 @@ func NewDRBD(m *Machine, net *Network) *DRBD {
 func isReadOnly(c hostio.Cmd) bool {
 	words := slices.DeleteFunc(slices.Clone(c.Argv[1:]), func(w string) bool { return strings.HasPrefix(w, "-") })
 	if at := map[string]int{"drbdmeta": 4}[c.Argv[0]]; at < len(words) {
-		return slices.Contains([]string{"status", "show", "events2", "get-gi", "show-gi", "dump", "dump-md", "sh-nop"}, words[at])
+		return slices.Contains([]string{"status", "show", "events2", "get-gi", "show-gi", "dump", "dump-md", "sh-nop"},
+			words[at])
 	}
 	return slices.Contains(c.Argv, "--version")
 }
@@ -83,12 +88,14 @@ type admStep struct {
 }
 
 func (d *DRBD) drbdadm(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(hostio.Cmd{Argv: backendOptions(c.Argv)}, "c|config-file:", "d|dry-run", "v|verbose", "vvv", "version", "skip-disk", "force", "max-peers:", "assume-clean", "size:", "discard-my-data")
+	o, bad := parseArgs(hostio.Cmd{Argv: backendOptions(c.Argv)}, "c|config-file:", "d|dry-run", "v|verbose", "vvv",
+		"version", "skip-disk", "force", "max-peers:", "assume-clean", "size:", "discard-my-data")
 	switch {
 	case bad != nil:
 		return *bad
 	case o.has("version"):
-		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=0x090212\nDRBD_KERNEL_VERSION=9.2.18\n" +
+		return ok("DRBDADM_BUILDTAG=simulated\nDRBDADM_API_VERSION=2\nDRBD_KERNEL_VERSION_CODE=0x090212\n" +
+			"DRBD_KERNEL_VERSION=9.2.18\n" +
 			"DRBDADM_VERSION_CODE=0x091600\nDRBDADM_VERSION=9.22.0\n")
 	case len(o.rest) == 0:
 		return usage(c, "no command")
@@ -201,7 +208,7 @@ func (d *DRBD) admSteps(o options, conf *drbdConf, chosen func(nr int) bool) (st
 			v := host.vols[nr]
 			minor := strconv.Itoa(v.minor)
 			switch {
-			case !chosen(nr) || o.rest[0] == "create-md" && v.disk == "":
+			case !chosen(nr) || (o.rest[0] == "create-md" && v.disk == ""):
 			case o.rest[0] == "detach":
 				setup(flag([]string{"detach", minor}, "force")...)
 			case o.rest[0] == "resize":

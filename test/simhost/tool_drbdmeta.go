@@ -86,8 +86,20 @@ func (d *DRBD) dumpMD(c hostio.Cmd, dev *Device, md *drbdMD, internal bool) host
 }
 
 func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, internal bool) hostio.Result {
-	md := &drbdMD{NodeID: -1, ALStripes: 1, ALStripeKiB: 32, BlockBytes: 4096, Current: drbdJustCreated, DeviceBytes: dev.size(),
-		Bitmap: map[int]uint64{}, Slots: map[int]int{}, Dirty: map[int]map[string]bool{}, Full: map[int]bool{}, Seen: map[int]bool{}, Exists: map[int]bool{}}
+	md := &drbdMD{
+		NodeID:      -1,
+		ALStripes:   1,
+		ALStripeKiB: 32,
+		BlockBytes:  4096,
+		Current:     drbdJustCreated,
+		DeviceBytes: dev.size(),
+		Bitmap:      map[int]uint64{},
+		Slots:       map[int]int{},
+		Dirty:       map[int]map[string]bool{},
+		Full:        map[int]bool{},
+		Seen:        map[int]bool{},
+		Exists:      map[int]bool{},
+	}
 	for name, to := range map[string]*int{"al-stripes": &md.ALStripes, "al-stripe-size-kB": &md.ALStripeKiB} {
 		if v, given := o.set[name]; given {
 			*to, _ = strconv.Atoi(v)
@@ -107,7 +119,8 @@ func (d *DRBD) createMD(c hostio.Cmd, o options, dev *Device, old *drbdMD, inter
 	case old != nil && !o.has("force"):
 		return fail(1, "Do you really want to overwrite the existing meta-data?\nOperation canceled.")
 	case internal && hasOtherSignature && !fileSystemFits(dev, md.netKiB(dev.size(), true)*1024):
-		return fail(40, "Found %s filesystem\n\nDevice size would be truncated, which\nwould corrupt data and result in\n"+
+		return fail(40, "Found %s filesystem\n\nDevice size would be truncated, which\n"+
+			"would corrupt data and result in\n"+
 			"'access beyond end of device' errors.\nOperation refused.\n", fsType(dev))
 	}
 	writeMD(dev, md)
@@ -128,7 +141,7 @@ func (d *DRBD) setGI(c hostio.Cmd, o options, dev *Device, md *drbdMD, id int) h
 		}
 		u, err := strconv.ParseUint(w, 16, 64)
 		switch {
-		case err != nil || i >= 4 && u > 1:
+		case err != nil || (i >= 4 && u > 1):
 			return fail(10, "parse error in the argument of set-gi")
 		case i == 0:
 			md.Current = u

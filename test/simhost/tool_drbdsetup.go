@@ -9,7 +9,8 @@ import (
 )
 
 func (d *DRBD) drbdsetup(c hostio.Cmd) hostio.Result {
-	o, bad := parseArgs(hostio.Cmd{Argv: plainFlags(c.Argv)}, "json", "verbose", "statistics", "now", "timestamps", "full", "force",
+	o, bad := parseArgs(hostio.Cmd{Argv: plainFlags(c.Argv)}, "json", "verbose", "statistics", "now", "timestamps",
+		"full", "force",
 		"discard-my-data", "clear-bitmap", "force-resync", "assume-clean", "size:", "diskless",
 		"on-no-data-accessible:", "on-no-quorum:", "start:", "reset-bitmap:", "sync-from-peer-node-id:")
 	if bad != nil {
@@ -175,7 +176,7 @@ func (v *drbdVol) neededByPrimary() bool {
 		}
 		hasOtherSource := false
 		for _, k := range p.links {
-			hasOtherSource = hasOtherSource || k.peer() != v.res && k.peerDisk(v.nr) == diskUpToDate
+			hasOtherSource = hasOtherSource || (k.peer() != v.res && k.peerDisk(v.nr) == diskUpToDate)
 		}
 		if !hasOtherSource {
 			return true

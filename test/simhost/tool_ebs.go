@@ -51,7 +51,14 @@ func (e *EBS) Plant(pool, name, uuid string, gib int64) {
 
 func (e *EBS) create(pool, name, uuid string, gib int64) *ebsVolume {
 	e.lastID++
-	v := &ebsVolume{ID: fmt.Sprintf("vol-%04x", e.lastID), Name: name, UUID: uuid, GiB: gib, pool: pool, data: newContent()}
+	v := &ebsVolume{
+		ID:   fmt.Sprintf("vol-%04x", e.lastID),
+		Name: name,
+		UUID: uuid,
+		GiB:  gib,
+		pool: pool,
+		data: newContent(),
+	}
 	e.volumes = append(e.volumes, v)
 	e.attach(v)
 	return v

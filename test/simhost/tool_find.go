@@ -55,7 +55,7 @@ func parseFind(c hostio.Cmd) (findQuery, bool) {
 
 func (q findQuery) selects(name string, n *inode) bool {
 	unfiltered := !q.matchDirs && len(q.globs) == 0
-	if unfiltered || q.matchDirs && n.kind == 'd' {
+	if unfiltered || (q.matchDirs && n.kind == 'd') {
 		return true
 	}
 	for _, g := range q.globs {
@@ -107,7 +107,7 @@ func find(m *Machine, c hostio.Cmd) hostio.Result {
 
 func findPrint(out []byte, format, dir, name string, depth int, n *inode) []byte {
 	for i := 0; i < len(format); i++ {
-		if i+1 >= len(format) || format[i] != '%' && format[i] != '\\' {
+		if i+1 >= len(format) || (format[i] != '%' && format[i] != '\\') {
 			out = append(out, format[i])
 			continue
 		}

@@ -99,7 +99,8 @@ func (m *Machine) losetupAttach(o options) hostio.Result {
 	if o.set["direct-io"] == "on" {
 		l.dio = !node.fs.NoDirectIO
 		if !l.dio {
-			res.ExitCode, res.Stderr = 1, fmt.Appendf(nil, "losetup: %s: set direct io failed: Invalid argument\n", l.name())
+			res.ExitCode, res.Stderr = 1, fmt.Appendf(nil, "losetup: %s: set direct io failed: Invalid argument\n",
+				l.name())
 		}
 	}
 	return res

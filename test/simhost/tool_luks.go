@@ -122,9 +122,18 @@ func (l *LUKS) newHeader(d *Device) luksHeader {
 	l.formats++
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", l.m.name, d.Path, l.formats))
 	x := hex.EncodeToString(sum[:16])
-	return luksHeader{Type: "luks2", UUID: x[:8] + "-" + x[8:12] + "-4" + x[13:16] + "-8" + x[17:20] + "-" + x[20:],
-		OffsetBytes: 16 << 20, SectorBytes: 512, Cipher: "aes-xts-plain64", KeyBits: 512, PBKDF: "argon2id", Epoch: 3, Master: x,
-		Slots: map[int]string{}}
+	return luksHeader{
+		Type:        "luks2",
+		UUID:        x[:8] + "-" + x[8:12] + "-4" + x[13:16] + "-8" + x[17:20] + "-" + x[20:],
+		OffsetBytes: 16 << 20,
+		SectorBytes: 512,
+		Cipher:      "aes-xts-plain64",
+		KeyBits:     512,
+		PBKDF:       "argon2id",
+		Epoch:       3,
+		Master:      x,
+		Slots:       map[int]string{},
+	}
 }
 
 // passDigest returns the digest that a key slot stores for a passphrase.

@@ -62,7 +62,8 @@ func newFormattedLUKS(t *testing.T) (*Machine, *LUKS) {
 	}
 	l := NewLUKS(m)
 	wantExit(t, 0, runLVM(t, m, "lvcreate", "--yes", "--name", "web_00000", "--size", "131072k", "vg"))
-	wantExit(t, 0, runWithStdin(t, m, "key one", "cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2", "--pbkdf-memory", "262144", "--key-file", "-", "/dev/vg/web_00000"))
+	wantExit(t, 0, runWithStdin(t, m, "key one", "cryptsetup", "--batch-mode", "luksFormat", "--type", "luks2",
+		"--pbkdf-memory", "262144", "--key-file", "-", "/dev/vg/web_00000"))
 	return m, l
 }
 
@@ -74,7 +75,8 @@ func openLUKS(t *testing.T, m *Machine, key string) hostio.Result {
 func TestLUKSLifecycle(t *testing.T) {
 	m, _ := newFormattedLUKS(t)
 	mustRun(t, m, "cryptsetup", "isLuks", "/dev/vg/web_00000")
-	if got := mustRun(t, m, "blkid", "-p", "-o", "export", "/dev/vg/web_00000"); !strings.Contains(got, "TYPE=crypto_LUKS") {
+	if got := mustRun(t, m, "blkid", "-p", "-o", "export", "/dev/vg/web_00000"); !strings.Contains(got,
+		"TYPE=crypto_LUKS") {
 		t.Errorf("blkid: %s", got)
 	}
 	wantExit(t, 2, openLUKS(t, m, "wrong"))
@@ -88,7 +90,8 @@ func TestLUKSLifecycle(t *testing.T) {
 	}
 	wantExit(t, 5, runWithStdin(t, m, "key", "cryptsetup", "luksFormat", "/dev/vg/web_00000", "--key-file", "-"))
 	wantExit(t, 5, runLVM(t, m, "lvremove", "--yes", "vg/web_00000"))
-	if got := mustRun(t, m, "cryptsetup", "status", luksName); !strings.Contains(got, "device:  /dev/mapper/vg-web_00000\n") || !strings.Contains(got, "size:    229376 sectors") {
+	if got := mustRun(t, m, "cryptsetup", "status", luksName); !strings.Contains(got,
+		"device:  /dev/mapper/vg-web_00000\n") || !strings.Contains(got, "size:    229376 sectors") {
 		t.Errorf("status: %s", got)
 	}
 	if err := m.Hold(dev); err != nil {
@@ -139,14 +142,18 @@ func TestLUKSKeys(t *testing.T) {
 	m, l := newFormattedLUKS(t)
 	wantExit(t, 2, runWithStdin(t, m, "wrong\nkey two\n", "cryptsetup", "luksChangeKey", "/dev/vg/web_00000"))
 	wantExit(t, 1, runWithStdin(t, m, "key one\n", "cryptsetup", "luksChangeKey", "/dev/vg/web_00000"))
-	wantExit(t, 0, runWithStdin(t, m, "key one\nkey two\n", "cryptsetup", "luksChangeKey", "--pbkdf-memory", "262144", "/dev/vg/web_00000"))
+	wantExit(t, 0, runWithStdin(t, m, "key one\nkey two\n", "cryptsetup", "luksChangeKey", "--pbkdf-memory", "262144",
+		"/dev/vg/web_00000"))
 	if l.UnlockedBy("/dev/vg/web_00000", "key one") || !l.UnlockedBy("/dev/vg/web_00000", "key two") {
 		t.Error("the key was not changed")
 	}
-	wantExit(t, 2, runWithStdin(t, m, "key one", "cryptsetup", "open", "--test-passphrase", "--key-file=-", "/dev/vg/web_00000"))
-	wantExit(t, 0, runWithStdin(t, m, "key two", "cryptsetup", "open", "--test-passphrase", "--key-file=-", "/dev/vg/web_00000"))
+	wantExit(t, 2, runWithStdin(t, m, "key one", "cryptsetup", "open", "--test-passphrase", "--key-file=-",
+		"/dev/vg/web_00000"))
+	wantExit(t, 0, runWithStdin(t, m, "key two", "cryptsetup", "open", "--test-passphrase", "--key-file=-",
+		"/dev/vg/web_00000"))
 	// A key file is used verbatim, whereas a line is read without its newline.
-	wantExit(t, 2, runWithStdin(t, m, "key two\n", "cryptsetup", "open", "--test-passphrase", "--key-file=-", "/dev/vg/web_00000"))
+	wantExit(t, 2, runWithStdin(t, m, "key two\n", "cryptsetup", "open", "--test-passphrase", "--key-file=-",
+		"/dev/vg/web_00000"))
 	wantExit(t, 0, runWithStdin(t, m, "key two\n", "cryptsetup", "open", "--test-passphrase", "/dev/vg/web_00000"))
 	for _, r := range m.Commands() {
 		if strings.Contains(r.String(), "key two") {

@@ -134,7 +134,15 @@ func (l *LVM) addThinPool(g *volGroup, name string, tags []string) error {
 func (l *LVM) PlantLV(vg, pool, name string, sizeBytes int64, tags ...string) (err error) {
 	l.m.do(func() {
 		g := l.vgs[vg]
-		v := &logVol{vg: g, name: name, tags: tags, size: sizeBytes, segType: "linear", content: newContent(), autoActivate: true}
+		v := &logVol{
+			vg:           g,
+			name:         name,
+			tags:         tags,
+			size:         sizeBytes,
+			segType:      "linear",
+			content:      newContent(),
+			autoActivate: true,
+		}
 		v.content.Set(MarkData, "foreign")
 		if pool != "" {
 			v.segType, v.pool = "thin", g.lvs[pool]
@@ -229,13 +237,19 @@ func (l *LVM) activate(v *logVol) {
 	}
 	parents := []string{}
 	for _, p := range v.vg.pvs {
-		if v.alloc[p] > 0 || v.pool != nil && v.pool.alloc[p] > 0 {
+		if v.alloc[p] > 0 || (v.pool != nil && v.pool.alloc[p] > 0) {
 			parents = append(parents, p.path)
 		}
 	}
-	v.dev = l.m.addDevice(&Device{Path: "/dev/" + v.vg.name + "/" + v.name, KName: v.kname, SizeBytes: v.size, Type: "lvm",
-		Parents: parents, Content: v.content,
-		Aliases: []string{"/dev/mapper/" + dmName(v.vg.name) + "-" + dmName(v.name)}})
+	v.dev = l.m.addDevice(&Device{
+		Path:      "/dev/" + v.vg.name + "/" + v.name,
+		KName:     v.kname,
+		SizeBytes: v.size,
+		Type:      "lvm",
+		Parents:   parents,
+		Content:   v.content,
+		Aliases:   []string{"/dev/mapper/" + dmName(v.vg.name) + "-" + dmName(v.name)},
+	})
 }
 
 func dmName(s string) string { return strings.ReplaceAll(s, "-", "--") }
@@ -267,7 +281,7 @@ func (v *logVol) dataPercent() string {
 	var used int64
 	thin := v.segType == "thin-pool" || v.segType == "thin"
 	switch {
-	case v.segType == "linear" || thin && !v.active:
+	case v.segType == "linear" || (thin && !v.active):
 		return ""
 	case v.segType == "thin":
 		used = v.mapped()
@@ -294,7 +308,8 @@ func (l *LVM) find(name string) (*logVol, *hostio.Result) {
 	vg, lv := path.Split(name)
 	g := l.vgs[strings.TrimSuffix(vg, "/")]
 	if g == nil {
-		r := fail(5, "  Volume group %q not found\n  Cannot process volume group %s", strings.TrimSuffix(vg, "/"), strings.TrimSuffix(vg, "/"))
+		r := fail(5, "  Volume group %q not found\n  Cannot process volume group %s",
+			strings.TrimSuffix(vg, "/"), strings.TrimSuffix(vg, "/"))
 		return nil, &r
 	}
 	v := g.lvs[lv]

@@ -70,7 +70,8 @@ func TestLVMErrors(t *testing.T) {
 		{[]string{"lvremove", "--yes", "vg/none"}, 5, "Failed to find logical volume"},
 		{[]string{"vgcreate", "-qq", "other", "/dev/vdb"}, 5, "is already in volume group"},
 	} {
-		if r := lvmRun(t, m, tc.argv[0], tc.argv[1:]...); r.ExitCode != tc.exit || !strings.Contains(string(r.Stderr), tc.stderr) {
+		if r := lvmRun(t, m, tc.argv[0], tc.argv[1:]...); r.ExitCode != tc.exit ||
+			!strings.Contains(string(r.Stderr), tc.stderr) {
 			t.Errorf("%v: exit %d, %s", tc.argv, r.ExitCode, r.Stderr)
 		}
 	}

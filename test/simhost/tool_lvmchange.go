@@ -63,7 +63,8 @@ func (l *LVM) createPool(c hostio.Cmd, g *volGroup, o options) hostio.Result {
 	}
 	if err := l.addThinPool(g, o.set["name"], tagList(o)); err != nil || l.m.full {
 		delete(g.lvs, o.set["name"])
-		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.", g.name, g.free(), g.free()+1)
+		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.",
+			g.name, g.free(), g.free()+1)
 	}
 	l.m.changed()
 	return ok("  Logical volume %q created.\n", o.set["name"])
@@ -80,7 +81,8 @@ func (l *LVM) createThin(c hostio.Cmd, v *logVol, o options) hostio.Result {
 	case pool.segType != "thin-pool":
 		return fail(5, "  Logical volume %s/%s is not a thin pool.", v.vg.name, pool.name)
 	case l.m.full:
-		return fail(5, "  Free space in pool %s/%s reached threshold, new thin volume is not created.", v.vg.name, pool.name)
+		return fail(5, "  Free space in pool %s/%s reached threshold, new thin volume is not created.",
+			v.vg.name, pool.name)
 	}
 	v.segType, v.pool, v.size = "thin", pool, n*extentBytes
 	v.vg.lvs[v.name] = v
@@ -103,14 +105,25 @@ func (l *LVM) createSnapshot(c hostio.Cmd, o options) hostio.Result {
 	case origin.pool == nil:
 		return usage(c, "a snapshot of a thick volume")
 	case origin.vg.missing:
-		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s", origin.vg.name, origin.vg.name)
+		return fail(5, "  Cannot change VG %s while PVs are missing.\n  Cannot process volume group %s",
+			origin.vg.name, origin.vg.name)
 	case origin.vg.lvs[o.set["name"]] != nil:
 		return fail(5, "  Logical Volume %q already exists in volume group %q", o.set["name"], origin.vg.name)
 	case l.m.full || origin.pool.health != "":
-		return fail(5, "  Free space in pool %s/%s reached threshold, new thin snapshot is not created.", origin.vg.name, origin.pool.name)
+		return fail(5, "  Free space in pool %s/%s reached threshold, new thin snapshot is not created.",
+			origin.vg.name, origin.pool.name)
 	}
 	// The snapshot shares all data that was written to its origin.
-	v := &logVol{vg: origin.vg, name: o.set["name"], tags: tagList(o), segType: "thin", pool: origin.pool, size: origin.size, origin: origin.name, content: origin.content.clone()}
+	v := &logVol{
+		vg:      origin.vg,
+		name:    o.set["name"],
+		tags:    tagList(o),
+		segType: "thin",
+		pool:    origin.pool,
+		size:    origin.size,
+		origin:  origin.name,
+		content: origin.content.clone(),
+	}
 	v.shared = v.content.writes
 	v.vg.lvs[v.name] = v
 	if o.set["setactivationskip"] == "n" {
@@ -137,7 +150,8 @@ func (l *LVM) createThick(c hostio.Cmd, v *logVol, o options) hostio.Result {
 		}
 	}
 	if l.m.full || !v.allocate(from, n) {
-		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.", v.vg.name, v.vg.free(), n)
+		return fail(5, "  Volume group %q has insufficient free space (%d extents): %d required.",
+			v.vg.name, v.vg.free(), n)
 	}
 	v.size, v.content = n*extentBytes, v.vg.stale.clone()
 	if o.set["wipesignatures"] == "y" {
@@ -200,7 +214,8 @@ func (l *LVM) lvremove(c hostio.Cmd) hostio.Result {
 	case v.isOpen():
 		return fail(5, "  Logical volume %s/%s is used by another device.", v.vg.name, v.name)
 	case v.active && !o.has("yes") && !o.has("force"):
-		return fail(5, "Do you really want to remove active logical volume %s/%s? [y/n]: [n]\n  Logical volume %s/%s not removed.", v.vg.name, v.name, v.vg.name, v.name)
+		return fail(5, "Do you really want to remove active logical volume %s/%s? [y/n]: [n]\n"+
+			"  Logical volume %s/%s not removed.", v.vg.name, v.name, v.vg.name, v.name)
 	}
 	l.deactivate(v)
 	for p, n := range v.alloc {
@@ -303,9 +318,11 @@ func (l *LVM) vgcreate(c hostio.Cmd) hostio.Result {
 		case d.content().Get("lvm") != "":
 			return fail(5, "  Physical volume '%s' is already in volume group '%s'", p, d.content().Get("lvm"))
 		case fsType(d) != "":
-			return fail(5, "WARNING: %s signature detected on %s at offset 1080. Wipe it? [y/n]: [n]\n  Aborted wiping of %s.\n  1 existing signature left on the device.", fsType(d), p, fsType(d))
+			return fail(5, "WARNING: %s signature detected on %s at offset 1080. Wipe it? [y/n]: [n]\n"+
+				"  Aborted wiping of %s.\n  1 existing signature left on the device.", fsType(d), p, fsType(d))
 		case d.content().Get(MarkPartitions) != "":
-			return fail(5, "WARNING: %s signature detected on %s at offset 510. Wipe it? [y/n]: [n]\n  Aborted wiping of %s.\n  1 existing signature left on the device.", "dos", p, "dos")
+			return fail(5, "WARNING: %s signature detected on %s at offset 510. Wipe it? [y/n]: [n]\n"+
+				"  Aborted wiping of %s.\n  1 existing signature left on the device.", "dos", p, "dos")
 		case d.isOpen():
 			return fail(5, "  Can't open %s exclusively.  Mounted filesystem?", p)
 		}

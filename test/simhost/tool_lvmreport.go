@@ -25,7 +25,8 @@ func (l *LVM) version(c hostio.Cmd) hostio.Result {
 	if len(c.Argv) != 2 || c.Argv[1] != "version" {
 		return usage(c, "anything but version")
 	}
-	return ok("  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n  Driver version:  4.47.0\n")
+	return ok("  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n" +
+		"  Driver version:  4.47.0\n")
 }
 
 // report runs a report command for the named volume groups. rows returns the rows of one group as maps from
@@ -35,7 +36,7 @@ func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[str
 	if bad != nil {
 		return *bad
 	}
-	unitsValid := kind == "pv" || o.set["units"] == "b" && o.has("nosuffix")
+	unitsValid := kind == "pv" || (o.set["units"] == "b" && o.has("nosuffix"))
 	if o.set["reportformat"] != "json" || o.set["options"] == "" || !unitsValid {
 		return usage(c, "anything but JSON with --units b --nosuffix")
 	}
@@ -49,7 +50,8 @@ func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[str
 		g := l.vgs[n]
 		if g == nil {
 			res.ExitCode = 5
-			res.Stderr = fmt.Appendf(res.Stderr, "  Volume group %q not found\n  Cannot process volume group %s\n", n, n)
+			res.Stderr = fmt.Appendf(res.Stderr, "  Volume group %q not found\n  Cannot process volume group %s\n",
+				n, n)
 			continue
 		}
 		for _, row := range rows(g) {
@@ -65,7 +67,8 @@ func (l *LVM) report(c hostio.Cmd, kind string, rows func(g *volGroup) []map[str
 			lines = append(lines, "{"+strings.Join(cols, ", ")+"}")
 		}
 	}
-	res.Stdout = fmt.Appendf(nil, "  {\n      \"report\": [\n          {\n              %q: [\n%s\n              ]\n          }\n      ]\n  }\n",
+	res.Stdout = fmt.Appendf(nil,
+		"  {\n      \"report\": [\n          {\n              %q: [\n%s\n              ]\n          }\n      ]\n  }\n",
 		kind, strings.Join(lines, ",\n"))
 	return res
 }
@@ -81,8 +84,9 @@ func (l *LVM) lvsTool(c hostio.Cmd) hostio.Result {
 
 func (v *logVol) row() map[string]string {
 	r := map[string]string{"lv_name": v.name, "vg_name": v.vg.name, "lv_size": fmt.Sprint(v.size), "segtype": v.segType,
-		"pool_lv": "", "origin": v.origin, "data_percent": v.dataPercent(), "metadata_percent": "", "lv_health_status": v.health,
-		"lv_check_needed": "unknown", "chunk_size": "0", "lv_active": "", "lv_device_open": "", "lv_suspended": "",
+		"pool_lv": "", "origin": v.origin, "data_percent": v.dataPercent(), "metadata_percent": "",
+		"lv_health_status": v.health,
+		"lv_check_needed":  "unknown", "chunk_size": "0", "lv_active": "", "lv_device_open": "", "lv_suspended": "",
 		"lv_path": "/dev/" + v.vg.name + "/" + v.name, "lv_role": "public", "lv_tags": strings.Join(v.tags, ",")}
 	kind, state, open, target := "-", "-", "-", "-"
 	if v.pool != nil {
@@ -101,7 +105,13 @@ func (v *logVol) row() map[string]string {
 	if v.isOpen() {
 		open, r["lv_device_open"] = "o", "open"
 	}
-	health := map[string]string{"": "-", "failed": "F", "out_of_data": "D", "metadata_read_only": "M", "partial": "p"}[v.health]
+	health := map[string]string{
+		"":                   "-",
+		"failed":             "F",
+		"out_of_data":        "D",
+		"metadata_read_only": "M",
+		"partial":            "p",
+	}[v.health]
 	r["lv_attr"] = kind + "wi-" + state + open + target + "-" + health + "-"
 	return r
 }
@@ -120,9 +130,13 @@ func (l *LVM) vgsTool(c hostio.Cmd) hostio.Result {
 			attr, missing = "wz-pn-", "1"
 		}
 		for _, p := range g.pvs {
-			rows = append(rows, map[string]string{"vg_name": g.name, "vg_uuid": "", "vg_attr": attr, "vg_size": fmt.Sprint(total * extentBytes),
-				"vg_free": fmt.Sprint(g.free() * extentBytes), "vg_extent_size": fmt.Sprint(extentBytes), "vg_missing_pv_count": missing,
-				"vg_tags": strings.Join(g.tags, ","), "pv_name": p.path, "pv_used": fmt.Sprint(p.used * extentBytes), "pv_missing": ""})
+			rows = append(rows, map[string]string{"vg_name": g.name, "vg_uuid": "", "vg_attr": attr,
+				"vg_size": fmt.Sprint(total * extentBytes),
+				"vg_free": fmt.Sprint(g.free() * extentBytes), "vg_extent_size": fmt.Sprint(extentBytes),
+				"vg_missing_pv_count": missing,
+				"vg_tags":             strings.Join(g.tags, ","), "pv_name": p.path,
+				"pv_used":    fmt.Sprint(p.used * extentBytes),
+				"pv_missing": ""})
 		}
 		return rows
 	})

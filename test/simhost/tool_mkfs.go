@@ -33,7 +33,9 @@ func mkfs(kind string) Tool {
 			return fail(1, "mkfs.%s: %s: No such file or directory", kind, p)
 		case d.isOpen():
 			return fail(1, "mkfs.%s: %s is apparently in use by the system; will not make a filesystem here!", kind, p)
-		case kind == "xfs" && fsType(d) != "" && !slices.ContainsFunc(c.Argv, func(a string) bool { return strings.HasPrefix(a, "-f") }):
+		case kind == "xfs" && fsType(d) != "" && !slices.ContainsFunc(c.Argv, func(a string) bool {
+			return strings.HasPrefix(a, "-f")
+		}):
 			return fail(1, "mkfs.xfs: %s appears to contain an existing filesystem (%s).", p, fsType(d))
 		}
 		err := d.use(func() {

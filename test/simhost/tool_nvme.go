@@ -115,8 +115,11 @@ func (n *NVMe) modprobe(c hostio.Cmd) hostio.Result {
 
 func (n *NVMe) mkdir(p string) hostio.Result {
 	parent, kind := path.Dir(p), path.Base(path.Dir(p))
-	attrs := map[string][]string{"subsystems": {"attr_serial", "attr_allow_any_host"}, "namespaces": {"device_path", "device_uuid", "enable"},
-		"ports": {"addr_trtype", "addr_adrfam", "addr_traddr", "addr_trsvcid"}}[kind]
+	attrs := map[string][]string{
+		"subsystems": {"attr_serial", "attr_allow_any_host"},
+		"namespaces": {"device_path", "device_uuid", "enable"},
+		"ports":      {"addr_trtype", "addr_adrfam", "addr_traddr", "addr_trsvcid"},
+	}[kind]
 	switch {
 	case n.m.files.at(p) != nil:
 		return fail(1, "mkdir: cannot create directory '%s': File exists", p)
@@ -125,8 +128,13 @@ func (n *NVMe) mkdir(p string) hostio.Result {
 	}
 	n.m.files.mkdirAll(p)
 	for _, a := range attrs {
-		n.put(path.Join(p, a), map[string]string{"attr_serial": "e95f353d2c847a1d9043", "attr_allow_any_host": "0", "enable": "0",
-			"device_path": "(null)", "device_uuid": "00000000-0000-0000-0000-000000000000"}[a])
+		n.put(path.Join(p, a), map[string]string{
+			"attr_serial":         "e95f353d2c847a1d9043",
+			"attr_allow_any_host": "0",
+			"enable":              "0",
+			"device_path":         "(null)",
+			"device_uuid":         "00000000-0000-0000-0000-000000000000",
+		}[a])
 	}
 	switch kind {
 	case "subsystems":
@@ -191,7 +199,7 @@ func (n *NVMe) rmdir(c hostio.Cmd) hostio.Result {
 		busy = busy || len(n.m.files.names(path.Join(p, below))) > 0
 	}
 	linked, _ := n.m.glob(nvmetDir + "/ports/*/subsystems/" + path.Base(p))
-	if busy || path.Base(path.Dir(p)) == "subsystems" && len(linked) > 0 {
+	if busy || (path.Base(path.Dir(p)) == "subsystems" && len(linked) > 0) {
 		return fail(1, "rmdir: failed to remove '%s': Device or resource busy", p)
 	}
 	n.m.files.rmdir(p)
@@ -214,7 +222,10 @@ func (n *NVMe) grep(c hostio.Cmd) hostio.Result {
 		files = nil
 		for dir := range n.m.files.dirs {
 			for name, node := range n.m.files.dirs[dir] {
-				included := slices.ContainsFunc(includes, func(g string) bool { hit, _ := path.Match(g, name); return hit })
+				included := slices.ContainsFunc(includes, func(g string) bool {
+					hit, _ := path.Match(g, name)
+					return hit
+				})
 				if strings.HasPrefix(dir+"/", rest[1]+"/") && node.kind == 'f' && included {
 					files = append(files, path.Join(dir, name))
 				}
@@ -260,7 +271,13 @@ func (n *NVMe) nvme(c hostio.Cmd) hostio.Result {
 		}
 		return ok("NQN:%s disconnected 1 controller(s)\n", o["--nqn"])
 	case "connect":
-		conn := &nvmeConn{nqn: o["--nqn"], address: o["--traddr"], service: o["--trsvcid"], transport: o["--transport"], namespaces: map[string]string{}}
+		conn := &nvmeConn{
+			nqn:        o["--nqn"],
+			address:    o["--traddr"],
+			service:    o["--trsvcid"],
+			transport:  o["--transport"],
+			namespaces: map[string]string{},
+		}
 		if n.m.files.at(nvmeFabricsDev) == nil {
 			return fail(1, "Failed to open /dev/nvme-fabrics: No such file or directory")
 		}
@@ -287,7 +304,8 @@ func (f *Fabric) target(from *NVMe, c *nvmeConn) *NVMe {
 		links, _ := n.m.glob(nvmetDir + "/ports/*/subsystems/" + c.nqn)
 		for _, l := range links {
 			p := path.Dir(path.Dir(l))
-			if n.get(p+"/addr_traddr") == c.address && n.get(p+"/addr_trsvcid") == c.service && n.get(p+"/addr_trtype") == c.transport {
+			if n.get(p+"/addr_traddr") == c.address && n.get(p+"/addr_trsvcid") == c.service &&
+				n.get(p+"/addr_trtype") == c.transport {
 				return n
 			}
 		}
@@ -346,10 +364,12 @@ func (n *NVMe) resize(id int) {
 		if target == nil {
 			return
 		}
-		dev := target.m.findDevice(target.get(nvmetDir + "/subsystems/" + c.nqn + "/namespaces/" + nsid + "/device_path"))
+		dev := target.m.findDevice(target.get(nvmetDir + "/subsystems/" + c.nqn + "/namespaces/" + nsid +
+			"/device_path"))
 		if local := n.m.findDevice("/dev/" + name); dev != nil && local != nil && local.SizeBytes != dev.SizeBytes {
 			local.SizeBytes = dev.SizeBytes
-			n.put(fmt.Sprintf("%s/nvme-subsys%d/%s/size", nvmeSubsysDir, id, name), strconv.FormatInt(dev.SizeBytes/512, 10))
+			n.put(fmt.Sprintf("%s/nvme-subsys%d/%s/size", nvmeSubsysDir, id, name),
+				strconv.FormatInt(dev.SizeBytes/512, 10))
 		}
 	}
 }

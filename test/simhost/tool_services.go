@@ -39,7 +39,13 @@ const agentDir = "/usr/lib/ocf/resource.d/heartbeat/"
 
 // NewServices installs systemd and the common resource agents on a machine.
 func NewServices(m *Machine, tracker *ServiceTracker) *Services {
-	s := &Services{m: m, tracker: tracker, running: map[string]map[string]string{}, failing: map[string]bool{}, enabled: map[string]bool{}}
+	s := &Services{
+		m:       m,
+		tracker: tracker,
+		running: map[string]map[string]string{},
+		failing: map[string]bool{},
+		enabled: map[string]bool{},
+	}
 	m.Register("systemctl", s.systemctl)
 	for _, tool := range []string{"resize2fs", "xfs_growfs"} {
 		m.Register(tool, func(_ *Machine, c hostio.Cmd) hostio.Result {
@@ -50,7 +56,8 @@ func NewServices(m *Machine, tracker *ServiceTracker) *Services {
 	// The only user and group of the machine is root.
 	m.Register("id", func(*Machine, hostio.Cmd) hostio.Result { return ok("0\n") })
 	m.Register("getent", func(*Machine, hostio.Cmd) hostio.Result { return ok("root:x:0:\n") })
-	for _, a := range []string{"Filesystem", "IPaddr2", "portblock", "iSCSITarget", "iSCSILogicalUnit", "nfsserver", "exportfs",
+	for _, a := range []string{"Filesystem", "IPaddr2", "portblock", "iSCSITarget", "iSCSILogicalUnit",
+		"nfsserver", "exportfs",
 		"nvmet-subsystem", "nvmet-namespace", "nvmet-port", "ganesha-nfs"} {
 		m.Register(agentDir+a, s.agent)
 		m.do(func() {
@@ -118,7 +125,8 @@ func (s *Services) start(name string, params map[string]string) hostio.Result {
 		return ok("")
 	}
 	if other := s.tracker.on[name]; other != nil && other != s {
-		s.tracker.duplicates = append(s.tracker.duplicates, fmt.Sprintf("%s on %s and %s", name, other.m.name, s.m.name))
+		s.tracker.duplicates = append(s.tracker.duplicates, fmt.Sprintf("%s on %s and %s",
+			name, other.m.name, s.m.name))
 	}
 	s.running[name], s.tracker.on[name] = params, s
 	s.m.changed()

@@ -190,7 +190,7 @@ func (z *ZFS) rename(c hostio.Cmd) hostio.Result {
 	}
 	moved := map[string]*zset{}
 	for name, s := range z.sets {
-		if volume, snap, isSnapshot := strings.Cut(name, "@"); name == from || isSnapshot && volume == from {
+		if volume, snap, isSnapshot := strings.Cut(name, "@"); name == from || (isSnapshot && volume == from) {
 			delete(z.sets, name)
 			s.name = to
 			if isSnapshot {
@@ -347,8 +347,16 @@ func (z *ZFS) list(c hostio.Cmd) hostio.Result {
 }
 
 func (z *ZFS) row(s *zset, fields []string) (string, bool) {
-	v := map[string]string{"name": s.name, "type": s.kind, "used": fmt.Sprint(z.used(s.name)), "available": "-", "volsize": "-",
-		"volblocksize": "-", "origin": "-", "keystatus": "-"}
+	v := map[string]string{
+		"name":         s.name,
+		"type":         s.kind,
+		"used":         fmt.Sprint(z.used(s.name)),
+		"available":    "-",
+		"volsize":      "-",
+		"volblocksize": "-",
+		"origin":       "-",
+		"keystatus":    "-",
+	}
 	if s.kind != "snapshot" {
 		v["available"] = fmt.Sprint(z.available(s.name))
 	}
@@ -398,7 +406,7 @@ func (z *ZFS) create(c hostio.Cmd) hostio.Result {
 		return fail(1, "cannot create '%s': dataset already exists", v.name)
 	case z.sets[path.Dir(v.name)] == nil:
 		return fail(1, "cannot create '%s': parent does not exist", v.name)
-	case z.m.full || !v.thin && v.charge() > z.available(v.name):
+	case z.m.full || (!v.thin && v.charge() > z.available(v.name)):
 		return fail(1, "cannot create '%s': out of space", v.name)
 	}
 	z.addVolume(v)
@@ -443,7 +451,8 @@ func (z *ZFS) set(c hostio.Cmd) hostio.Result {
 	case v == nil || v.kind != "volume":
 		return fail(1, "cannot open '%s': dataset does not exist", c.Argv[2])
 	case size%v.block != 0:
-		return fail(1, "cannot set property for '%s': 'volsize' must be a multiple of volume block size (%dK)", v.name, v.block>>10)
+		return fail(1, "cannot set property for '%s': 'volsize' must be a multiple of volume block size (%dK)",
+			v.name, v.block>>10)
 	case !v.thin && (z.m.full || reservation(size, v.block)-v.charge() > z.available(v.name)):
 		return fail(1, "cannot set property for '%s': size is greater than available space", v.name)
 	}
@@ -469,7 +478,8 @@ func (z *ZFS) destroy(c hostio.Cmd) hostio.Result {
 	}
 	for other, x := range z.sets {
 		if strings.HasPrefix(other, name+"@") || strings.HasPrefix(other, name+"/") {
-			return fail(1, "cannot destroy '%s': %s has children\nuse '-r' to destroy the following datasets:\n%s", name, s.kind, other)
+			return fail(1, "cannot destroy '%s': %s has children\nuse '-r' to destroy the following datasets:\n%s",
+				name, s.kind, other)
 		}
 		if x.origin == name && o.has("d") {
 			s.deferDestroy = true
@@ -477,7 +487,8 @@ func (z *ZFS) destroy(c hostio.Cmd) hostio.Result {
 			return ok("")
 		}
 		if x.origin == name {
-			return fail(1, "cannot destroy '%s': snapshot has dependent clones\nuse '-R' to destroy the following datasets:\n%s", name, other)
+			return fail(1, "cannot destroy '%s': snapshot has dependent clones\n"+
+				"use '-R' to destroy the following datasets:\n%s", name, other)
 		}
 	}
 	if s.dev != nil {

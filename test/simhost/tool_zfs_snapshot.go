@@ -17,7 +17,12 @@ func (z *ZFS) Snapshot(volume, name string) {
 
 func (z *ZFS) takeSnapshot(volume, name string, props map[string]string) {
 	source := z.sets[volume]
-	z.sets[volume+"@"+name] = &zset{name: volume + "@" + name, kind: "snapshot", props: props, content: source.dev.Content.clone()}
+	z.sets[volume+"@"+name] = &zset{
+		name:    volume + "@" + name,
+		kind:    "snapshot",
+		props:   props,
+		content: source.dev.Content.clone(),
+	}
 }
 
 // snapshot models zfs snapshot -o PROPERTY=VALUE VOLUME@NAME.
@@ -112,7 +117,13 @@ func (z *ZFS) showSnapshots(volume string, show bool) hostio.Result {
 			continue
 		}
 		if show && s.dev == nil {
-			s.dev = z.m.addDevice(&Device{Path: "/dev/zvol/" + name, KName: fmt.Sprintf("zd%d", z.next*16), SizeBytes: z.sets[volume].size, Type: "disk", Content: s.content})
+			s.dev = z.m.addDevice(&Device{
+				Path:      "/dev/zvol/" + name,
+				KName:     fmt.Sprintf("zd%d", z.next*16),
+				SizeBytes: z.sets[volume].size,
+				Type:      "disk",
+				Content:   s.content,
+			})
 			z.next++
 		} else if !show && s.dev != nil {
 			z.m.removeDevice(s.dev.Path)
@@ -149,5 +160,8 @@ func (z *ZFS) send(c hostio.Cmd) hostio.Result {
 	if err != nil || len(text) > markBytes {
 		return fail(1, "sim: the marks of %s do not fit", snap.name)
 	}
-	return hostio.Result{Stdout: zfsstream.Encode(base != nil, zfsstream.Change{Data: append(text, make([]byte, markBytes-len(text))...)})}
+	return hostio.Result{
+		Stdout: zfsstream.Encode(base != nil,
+			zfsstream.Change{Data: append(text, make([]byte, markBytes-len(text))...)}),
+	}
 }

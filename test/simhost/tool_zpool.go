@@ -84,9 +84,11 @@ func (z *ZFS) createPool(c hostio.Cmd) hostio.Result {
 		case d == nil:
 			return fail(1, "cannot resolve path '%s'", p)
 		case d.isOpen():
-			return fail(1, "cannot open '%s': Device or resource busy\ncannot create '%s': one or more vdevs refer to the same device, or one of\nthe devices is part of an active md or lvm device", p, name)
+			return fail(1, "cannot open '%s': Device or resource busy\ncannot create '%s': one or more vdevs refer "+
+				"to the same device, or one of\nthe devices is part of an active md or lvm device", p, name)
 		case fsType(d) != "":
-			return fail(1, "invalid vdev specification\nuse '-f' to override the following errors:\n%s contains a filesystem of type '%s'", p, fsType(d))
+			return fail(1, "invalid vdev specification\nuse '-f' to override the following errors:\n"+
+				"%s contains a filesystem of type '%s'", p, fsType(d))
 		}
 	}
 	if err := z.addPool(name, map[string]string{key: value}, disks); err != nil {

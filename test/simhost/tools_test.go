@@ -177,7 +177,8 @@ func TestFind(t *testing.T) {
 	m.MakeDir("/srv/p/sub.img")
 	mustWrite(t, m, "/srv/p/a.img", "12345")
 	mustWrite(t, m, "/srv/p/other", "")
-	query := []string{"find", "-H", "/srv/p", "/srv/none", "-maxdepth", "1", "(", "-type", "d", "-o", "-name", "*.img", ")", "-printf", `%H\t%d\t%y\t%s\t%b\t%f\0`}
+	query := []string{"find", "-H", "/srv/p", "/srv/none", "-maxdepth", "1", "(", "-type", "d", "-o", "-name", "*.img",
+		")", "-printf", `%H\t%d\t%y\t%s\t%b\t%f\0`}
 	res := runCmd(t, m, query...)
 	want := "/srv/p\t0\td\t4096\t8\tp\x00/srv/p\t1\tf\t5\t8\ta.img\x00/srv/p\t1\td\t4096\t8\tsub.img\x00"
 	if string(res.Stdout) != want || res.ExitCode != 1 || !strings.Contains(string(res.Stderr), "'/srv/none'") {

@@ -28,7 +28,12 @@ func (w *worker) backUp(ctx context.Context, res *resource) error {
 	node := ""
 	err := w.do(ctx, "backup", res.name, func(request requester) error {
 		s := &snapshot{name: w.newName("b"), want: exactly(res.data)}
-		req := v1.BackupCreate{RscName: res.name, SnapName: s.name, NodeName: node, Incremental: new(w.random.IntN(4) > 0)}
+		req := v1.BackupCreate{
+			RscName:     res.name,
+			SnapName:    s.name,
+			NodeName:    node,
+			Incremental: new(w.random.IntN(4) > 0),
+		}
 		node = res.home
 		refused := request(func(ctx context.Context, wait client.Option) error {
 			return errorOf(w.API.Backups.Create(ctx, Remote, req, wait))
@@ -62,7 +67,9 @@ func (w *worker) backUp(ctx context.Context, res *resource) error {
 
 // awaitBackup waits until a backup has succeeded or is shown as failed. Only a backup that was not
 // accepted may be missing from the list.
-func (w *worker) awaitBackup(ctx context.Context, res *resource, snapshot string, accepted bool) (found v1.Backup, err error) {
+func (w *worker) awaitBackup(
+	ctx context.Context, res *resource, snapshot string, accepted bool,
+) (found v1.Backup, err error) {
 	err = w.await(ctx, "the outcome of backup "+snapshot, func(ctx context.Context) error {
 		list, err := w.API.Backups.List(ctx, Remote, client.Query("rsc_name", res.name))
 		if err != nil {
@@ -72,7 +79,7 @@ func (w *worker) awaitBackup(ctx context.Context, res *resource, snapshot string
 			if b.OriginSnap != snapshot {
 				continue
 			}
-			if found = b; b.Shipping || !b.Success && b.FailMessages == "" {
+			if found = b; b.Shipping || (!b.Success && b.FailMessages == "") {
 				return fmt.Errorf("it is in progress: %+v", b)
 			}
 			return nil
@@ -95,7 +102,12 @@ func (w *worker) retireBackup(ctx context.Context) error {
 			if !w.Replicated {
 				to.home = node
 			}
-			req := v1.BackupRestore{LastBackup: b.id, TargetRscName: to.name, NodeName: node, DstRscGrp: groupName(to.disks)}
+			req := v1.BackupRestore{
+				LastBackup:    b.id,
+				TargetRscName: to.name,
+				NodeName:      node,
+				DstRscGrp:     groupName(to.disks),
+			}
 			if _, err := w.API.Backups.Restore(ctx, Remote, req, wait); err != nil {
 				return err
 			}

@@ -97,7 +97,11 @@ func (r *run) checkStatus(status v1.ClusterStatus, resources []*resource) error 
 	})
 	slices.Sort(unreplicated)
 	slices.Sort(alerted)
-	want := v1.ResourceCounts{Total: len(resources), Healthy: len(resources) - len(unreplicated), Unreplicated: len(unreplicated)}
+	want := v1.ResourceCounts{
+		Total:        len(resources),
+		Healthy:      len(resources) - len(unreplicated),
+		Unreplicated: len(unreplicated),
+	}
 	if len(alerts) > 0 || !slices.Equal(alerted, unreplicated) || status.Resources != want {
 		return fmt.Errorf("the status is %+v, want %+v and no alert except for %v", status, want, unreplicated)
 	}

@@ -70,7 +70,9 @@ func (in *injector) injectUntil(ctx context.Context, end time.Time) error {
 
 // interrupt starts an operation while no fault is active, and takes a node's satellite offline as soon
 // as the operation is accepted. Random faults rarely hit that moment and last that long.
-func (in *injector) interrupt(ctx context.Context, random *rand.Rand, node string, start func() error) (refused, err error) {
+func (in *injector) interrupt(
+	ctx context.Context, random *rand.Rand, node string, start func() error,
+) (refused, err error) {
 	in.turn.Lock()
 	defer in.turn.Unlock()
 	if refused = start(); refused != nil {
@@ -136,7 +138,9 @@ func (r *run) awaitAlert(ctx context.Context, effect Effect, node string) error 
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool { return n.Node == node && slices.Contains(kinds, n.Kind) }) {
+		if !slices.ContainsFunc(status.Alerts, func(n v1.Alert) bool {
+			return n.Node == node && slices.Contains(kinds, n.Kind)
+		}) {
 			return fmt.Errorf("the alerts are %+v", status.Alerts)
 		}
 		return nil

@@ -49,7 +49,12 @@ func (n *hostNode) pool() string { return filepath.Join(n.dir, "mnt", "pool") }
 // startHost starts a cluster. The *.log files in the returned directory are kept if the test fails.
 func startHost(t *testing.T, binaries, store string) (bed Testbed, logs string) {
 	tools.Need(t, "losetup", "mkfs.ext4", "mkfs.xfs", "fallocate", "etcd")
-	h := &host{t: t, dir: t.TempDir(), address: fmt.Sprintf("127.77.%d.1", os.Getpid()%250), nodes: map[string]*hostNode{}}
+	h := &host{
+		t:       t,
+		dir:     t.TempDir(),
+		address: fmt.Sprintf("127.77.%d.1", os.Getpid()%250),
+		nodes:   map[string]*hostNode{},
+	}
 	h.must(`mkdir $1/bin; cp "$2"/holdfast{,-controller,-satellite} $1/bin`, h.dir, binaries)
 	t.Cleanup(h.keepLogs)
 	h.startController(store)
@@ -125,7 +130,10 @@ func (h *host) startController(store string) {
 			return err
 		}
 		address := fmt.Sprintf("%s:%d", h.address, apiPort)
-		if h.api, err = client.New(client.Config{Controllers: []string{address}, Token: client.ParseToken(token)}); err != nil {
+		if h.api, err = client.New(client.Config{
+			Controllers: []string{address},
+			Token:       client.ParseToken(token),
+		}); err != nil {
 			return err
 		}
 		return errorOf(h.api.Status(ctx))
@@ -148,7 +156,8 @@ func (h *host) startBucket() {
 // mountPool creates a file system in an image and mounts it; unmountPool also detaches the volumes
 // that a failed run has left in it.
 const (
-	mountPool = `mkdir -p $1/mnt; truncate -s 1G $1/disk; mkfs.$2 -q $1/disk; mount -o loop $1/disk $1/mnt; mkdir $1/mnt/pool`
+	mountPool = `mkdir -p $1/mnt; truncate -s 1G $1/disk; mkfs.$2 -q $1/disk; mount -o loop $1/disk $1/mnt; ` +
+		`mkdir $1/mnt/pool`
 
 	unmountPool = `losetup --list --noheadings --output NAME,BACK-FILE | while read -r device file _; do
 	case $file in $1/mnt/*) losetup --detach $device ;; esac

@@ -15,14 +15,25 @@ type heal = func(context.Context) error
 
 func (h *host) faults(nodes []string) []Fault {
 	onNode := func(name string, effect Effect, inject func(context.Context, *hostNode) (heal, error)) Fault {
-		return Fault{name, effect, nodes, func(ctx context.Context, node string) (heal, error) { return inject(ctx, h.nodes[node]) }}
+		return Fault{name, effect, nodes, func(ctx context.Context, node string) (heal, error) {
+			return inject(ctx, h.nodes[node])
+		}}
 	}
 	faults := []Fault{
 		{Name: "kill controller", Inject: func(context.Context, string) (heal, error) { return h.controller.kill() }},
-		{Name: "freeze controller", Inject: func(context.Context, string) (heal, error) { return freeze(h.controller.signal) }},
-		onNode("kill satellite", SatelliteOffline, func(_ context.Context, n *hostNode) (heal, error) { return n.satellite.kill() }),
-		onNode("freeze satellite", SatelliteOffline, func(_ context.Context, n *hostNode) (heal, error) { return freeze(n.satellite.signal) }),
-		onNode("partition", SatelliteOffline, func(_ context.Context, n *hostNode) (heal, error) { return n.link.partition(), nil }),
+		{
+			Name:   "freeze controller",
+			Inject: func(context.Context, string) (heal, error) { return freeze(h.controller.signal) },
+		},
+		onNode("kill satellite", SatelliteOffline, func(_ context.Context, n *hostNode) (heal, error) {
+			return n.satellite.kill()
+		}),
+		onNode("freeze satellite", SatelliteOffline, func(_ context.Context, n *hostNode) (heal, error) {
+			return freeze(n.satellite.signal)
+		}),
+		onNode("partition", SatelliteOffline, func(_ context.Context, n *hostNode) (heal, error) {
+			return n.link.partition(), nil
+		}),
 		onNode("full pool", PoolFull, func(ctx context.Context, n *hostNode) (heal, error) {
 			return withFile(ctx, n.dir+"/mnt/filler", fillFileSystem)
 		}),

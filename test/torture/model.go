@@ -138,7 +138,8 @@ func (c content) differences(got content) (runs []string, blocks int) {
 			for last+1 < len(want) && want[last+1] == want[first] && got[v][last+1] == got[v][first] {
 				last++
 			}
-			runs = append(runs, fmt.Sprintf("volume #%d, blocks %d-%d: got %v, want %v", v, first, last, got[v][first], want[first]))
+			runs = append(runs, fmt.Sprintf("volume #%d, blocks %d-%d: got %v, want %v",
+				v, first, last, got[v][first], want[first]))
 			blocks += last - first + 1
 			first = last
 		}

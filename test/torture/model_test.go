@@ -34,7 +34,7 @@ func TestExpectation(t *testing.T) {
 		"old data in growth": {image{1, 2, 2, 1, garbage}, "got garbage, want zeros"},
 	} {
 		err := during().match(content{tc.got})
-		if (err == nil) != (tc.problem == "") || err != nil && !strings.Contains(err.Error(), tc.problem) {
+		if (err == nil) != (tc.problem == "") || (err != nil && !strings.Contains(err.Error(), tc.problem)) {
 			t.Errorf("%s: got %v, want %q", name, err, tc.problem)
 		}
 	}

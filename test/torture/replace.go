@@ -62,7 +62,7 @@ func (r *run) planMoves(ctx context.Context, candidates []string) (node string, 
 			for _, replica := range replicas {
 				if replica.Name == res.name {
 					free = slices.DeleteFunc(free, func(n string) bool { return n == replica.NodeName })
-					diskful = diskful || replica.NodeName == candidate && !slices.Contains(replica.Flags, "DISKLESS")
+					diskful = diskful || (replica.NodeName == candidate && !slices.Contains(replica.Flags, "DISKLESS"))
 				}
 			}
 			if diskful && len(free) > 0 {
@@ -79,14 +79,19 @@ func (r *run) planMoves(ctx context.Context, candidates []string) (node string, 
 func (r *run) addReplacements(ctx context.Context, moves []move) error {
 	for _, m := range moves {
 		r.logf("replace a replica of %s on %s", m.res.name, m.to)
-		replica := v1.ResourceCreate{Resource: &v1.Resource{NodeName: m.to, Props: map[string]string{"StorPoolName": Pool}}}
-		if _, err := r.API.Resources.Create(ctx, m.res.name, []v1.ResourceCreate{replica}, client.Wait(false)); err != nil {
+		replica := v1.ResourceCreate{Resource: &v1.Resource{
+			NodeName: m.to,
+			Props:    map[string]string{"StorPoolName": Pool},
+		}}
+		if _, err := r.API.Resources.Create(ctx, m.res.name, []v1.ResourceCreate{replica},
+			client.Wait(false)); err != nil {
 			return fmt.Errorf("create %s on %s: %s", m.res.name, m.to, explained(err))
 		}
 	}
 	for _, m := range moves {
 		err := r.await(ctx, "the replacement replica of "+m.res.name, func(ctx context.Context) error {
-			replicas, err := r.API.Resources.View(ctx, client.Filter("resources", m.res.name), client.Filter("nodes", m.to))
+			replicas, err := r.API.Resources.View(ctx, client.Filter("resources", m.res.name),
+				client.Filter("nodes", m.to))
 			if err != nil || len(replicas) != 1 {
 				return fmt.Errorf("%d replicas are listed: %v", len(replicas), err)
 			}

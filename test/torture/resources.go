@@ -49,7 +49,10 @@ func (w *worker) spawn(ctx context.Context, res *resource, wait client.Option) e
 		return err
 	}
 	for i, number := range res.numbers {
-		volume := v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: &number, SizeKiB: sizes[i]}}
+		volume := v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
+			VolumeNumber: &number,
+			SizeKiB:      sizes[i],
+		}}
 		if _, err := w.API.VolumeDefinitions.Create(ctx, res.name, volume); err != nil {
 			return err
 		}
@@ -79,7 +82,13 @@ func (w *worker) derive(ctx context.Context, kind, source string, template resou
 	create func(context.Context, *resource, client.Option) error) (*resource, error) {
 	var created *resource
 	err := w.do(ctx, kind, source, func(request requester) error {
-		res := &resource{name: w.newName("r"), disks: template.disks, numbers: template.numbers, home: template.home, data: want.candidates[0]}
+		res := &resource{
+			name:    w.newName("r"),
+			disks:   template.disks,
+			numbers: template.numbers,
+			home:    template.home,
+			data:    want.candidates[0],
+		}
 		err := request(func(ctx context.Context, wait client.Option) error { return create(ctx, res, wait) })
 		if err == nil {
 			w.logf("worker %d: %s %s is %s", w.id, kind, source, res.name)

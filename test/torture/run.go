@@ -132,7 +132,8 @@ func (r *run) round(ctx context.Context, end time.Time) error {
 func (r *run) reconfigure(ctx context.Context) {
 	for i := 0; sleep(ctx, r.opts.Reconfigure) == nil; i++ {
 		props := map[string]string{"StorDriver/WaitTimeoutAfterCreate": fmt.Sprint(5000 + i)}
-		if _, err := r.API.Controller.Modify(ctx, v1.ControllerPropsModify{OverrideProps: props}, client.Wait(false)); err == nil {
+		if _, err := r.API.Controller.Modify(ctx, v1.ControllerPropsModify{OverrideProps: props},
+			client.Wait(false)); err == nil {
 			r.count("operation: reconfigure", 1)
 		}
 	}

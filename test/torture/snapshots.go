@@ -172,7 +172,11 @@ func (w *worker) clone(ctx context.Context, res *resource) error {
 	like := w.template(res)
 	clone, err := w.derive(ctx, "clone", res.name, like, exactly(res.data),
 		func(ctx context.Context, to *resource, wait client.Option) error {
-			req := v1.ResourceDefinitionCloneRequest{Name: to.name, ResourceGroup: groupName(like.disks), Node: res.home}
+			req := v1.ResourceDefinitionCloneRequest{
+				Name:          to.name,
+				ResourceGroup: groupName(like.disks),
+				Node:          res.home,
+			}
 			return errorOf(w.API.ResourceDefinitions.Clone(ctx, res.name, req, wait))
 		})
 	if err != nil {

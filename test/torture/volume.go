@@ -40,7 +40,8 @@ var errShownAsFailed = errors.New("the operation is shown as failed")
 // devices returns the usable disks that hold a resource's data. With all set, it fails unless the
 // cluster reports every replica as complete and no operation as in progress.
 func (r *run) devices(ctx context.Context, res *resource, all bool) ([]device, error) {
-	definitions, err := r.API.ResourceDefinitions.List(ctx, client.Filter("resource_definitions", res.name), client.WithVolumeDefinitions())
+	definitions, err := r.API.ResourceDefinitions.List(ctx, client.Filter("resource_definitions", res.name),
+		client.WithVolumeDefinitions())
 	if err != nil || len(definitions) != 1 {
 		return nil, errors.Join(err, fmt.Errorf("resource %s is not defined", res.name))
 	}
@@ -92,7 +93,8 @@ func idle(d v1.ResourceDefinition) error {
 func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, error) {
 	d := device{node: replica.NodeName}
 	if slices.Contains(replica.Flags, "DELETE") || len(replica.Volumes) != len(res.numbers) {
-		return d, fmt.Errorf("%s on %s has the flags %v and %d volumes", res.name, d.node, replica.Flags, len(replica.Volumes))
+		return d, fmt.Errorf("%s on %s has the flags %v and %d volumes",
+			res.name, d.node, replica.Flags, len(replica.Volumes))
 	}
 	for i, v := range replica.Volumes {
 		state := "unknown"
@@ -100,12 +102,13 @@ func (r *run) usable(replica v1.ResourceWithVolumes, res *resource) (device, err
 			state = v.State.DiskState
 		}
 		if v.VolumeNumber != res.numbers[i] {
-			return d, violated("%s on %s has volume %d, want the numbers %v", res.name, d.node, v.VolumeNumber, res.numbers)
+			return d, violated("%s on %s has volume %d, want the numbers %v",
+				res.name, d.node, v.VolumeNumber, res.numbers)
 		}
 		if r.Replicated && v.DevicePath != "" && !strings.HasPrefix(v.DevicePath, "/dev/drbd") {
 			return d, violated("%s on %s has the device %s, which bypasses DRBD", res.name, d.node, v.DevicePath)
 		}
-		if v.DevicePath == "" || state != "UpToDate" && state != "Created" {
+		if v.DevicePath == "" || (state != "UpToDate" && state != "Created") {
 			return d, fmt.Errorf("%s on %s is %s: %+v", res.name, d.node, state, v.Reports)
 		}
 		if v.UsableSizeKiB == nil || *v.UsableSizeKiB < kib(len(res.data[i])) {
@@ -125,7 +128,8 @@ func open(res *resource, d device, volume int) string {
 	path := d.paths[volume]
 	script := "test -b " + path + "\n"
 	if loop, ok := strings.CutPrefix(path, "/dev/loop"); ok {
-		script += fmt.Sprintf("grep -q '/%s_%05d.img$' /sys/block/loop%s/loop/backing_file\n", res.name, res.numbers[volume], loop)
+		script += fmt.Sprintf("grep -q '/%s_%05d.img$' /sys/block/loop%s/loop/backing_file\n",
+			res.name, res.numbers[volume], loop)
 	}
 	return script + "exec 3<>" + path + "\n"
 }
@@ -141,10 +145,12 @@ func (r *run) write(ctx context.Context, res *resource, w write, slow bool, choi
 		}
 		choice++
 		d := devices[choice%len(devices)]
-		dd := "dd of=" + d.paths[w.volume] + " iflag=fullblock oflag=direct,seek_bytes conv=nocreat,notrunc,fsync status=none"
+		dd := "dd of=" + d.paths[w.volume] +
+			" iflag=fullblock oflag=direct,seek_bytes conv=nocreat,notrunc,fsync status=none"
 		script := fmt.Sprintf("%s bs=1M seek=%d", dd, w.first*blockBytes)
 		if slow {
-			script = fmt.Sprintf("for ((at = %d; at < %d; at += %d)); do %s bs=%[3]d count=1 seek=$at; sleep 0.02; done",
+			script = fmt.Sprintf("for ((at = %d; at < %d; at += %d)); do %s bs=%[3]d count=1 seek=$at; "+
+				"sleep 0.02; done",
 				w.first*blockBytes, (w.first+w.blocks)*blockBytes, blockBytes, dd)
 		}
 		_, err = r.Shell(ctx, d.node, open(res, d, w.volume)+script, w.data())
@@ -188,13 +194,15 @@ func (r *run) verify(ctx context.Context, res *resource, want *expectation) erro
 func (r *run) read(ctx context.Context, res *resource, d device) (content, error) {
 	var out content
 	for volume, blocks := range res.data.sizes() {
-		dd := fmt.Sprintf("dd if=%s bs=1M count=%d iflag=direct,count_bytes status=none", d.paths[volume], blocks*blockBytes)
+		dd := fmt.Sprintf("dd if=%s bs=1M count=%d iflag=direct,count_bytes status=none",
+			d.paths[volume], blocks*blockBytes)
 		data, err := r.Shell(ctx, d.node, open(res, d, volume)+dd, nil)
 		if err != nil {
 			return nil, err
 		}
 		if len(data) != blocks*blockBytes {
-			return nil, violated("%s on %s has %d bytes, want %d", d.paths[volume], d.node, len(data), blocks*blockBytes)
+			return nil, violated("%s on %s has %d bytes, want %d",
+				d.paths[volume], d.node, len(data), blocks*blockBytes)
 		}
 		out = append(out, decode(data))
 	}

@@ -38,7 +38,8 @@ func axeScript(t *testing.T) string {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			t.Fatalf("cannot create the cache directory for axe-core: %v", err)
 		}
-		if out, err := exec.CommandContext(t.Context(), "npm", "pack", "axe-core@"+axeVersion, "--pack-destination", dir).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), "npm", "pack", "axe-core@"+axeVersion, "--pack-destination",
+			dir).CombinedOutput(); err != nil {
 			t.Fatalf("cannot download axe-core with npm: %v %s", err, out)
 		}
 	}
@@ -77,8 +78,11 @@ func unpack(archive, name string) (string, error) {
 // samplePages returns one URL for each kind of page, for a cluster in which the volume "web" has a split
 // brain.
 func samplePages(s *fixture.Fixture) []string {
-	return []string{"/", "/volumes", "/volumes/web", "/nodes", "/nodes/n1", "/storage", "/storage/disks", "/groups", "/protection", "/protection/exports", "/activity", "/settings", "/search?q=n",
-		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair", "/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web", "/do/heal?volume=web&survivor=" + s.Nodes("web")[0], "/volumes/nosuch",
+	return []string{"/", "/volumes", "/volumes/web", "/nodes", "/nodes/n1", "/storage", "/storage/disks", "/groups",
+		"/protection", "/protection/exports", "/activity", "/settings", "/search?q=n",
+		"/do/spawn", "/do/grow?volume=web", "/do/set-property?on=controller", "/do/change-group?group=pair",
+		"/do/grow?volume=web&volume=mail&size=2G", "/do/delete-volume?volume=web",
+		"/do/heal?volume=web&survivor=" + s.Nodes("web")[0], "/volumes/nosuch",
 		"/volumes/" + longName, "/do/delete-volume?volume=" + longName, "/do/add-bucket", "/web/login"}
 }
 
@@ -108,7 +112,10 @@ func TestAccessibility(t *testing.T) {
 		v.id + ": " + v.help + " " + v.nodes.map((n) => n.target + " " + (n.any[0]?.message ?? "")).join("; ")).join("\n"))`
 	for _, scheme := range []string{"light", "dark"} {
 		if _, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia,
-			emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}}); err != nil {
+			emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{
+				Name:  "prefers-color-scheme",
+				Value: scheme,
+			}}}); err != nil {
 			t.Fatal(err)
 		}
 		for _, path := range samplePages(s) {

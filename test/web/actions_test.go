@@ -38,7 +38,8 @@ func TestBulkActions(t *testing.T) {
 		}
 	}
 	all := url.Values{"volume": {"web", "db"}, "confirm": {"delete"}}
-	if plan := visit(s, "POST", "/do/delete-volume", all).Body.String(); !strings.Contains(plan, "These objects are skipped") || !strings.Contains(plan, "db&#39; has snapshots") {
+	if plan := visit(s, "POST", "/do/delete-volume", all).Body.String(); !strings.Contains(plan,
+		"These objects are skipped") || !strings.Contains(plan, "db&#39; has snapshots") {
 		t.Errorf("the plan does not list the skipped volume: %s", plan)
 	}
 	submitConfirmed(t, s, "/do/delete-volume", all)
@@ -62,7 +63,8 @@ func TestConcurrentChange(t *testing.T) {
 	if hash == nil || rev == nil {
 		t.Fatalf("the page has no plan: %s", plan)
 	}
-	s.Must("PUT", "/v1/resource-definitions/web", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Aux/team": "red"}})
+	s.Must("PUT", "/v1/resource-definitions/web",
+		v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Aux/team": "red"}})
 	form["step"], form["plan_hash"], form["revision"] = []string{"do"}, hash[1:], rev[1:]
 	team := func() string {
 		d, _ := s.World().Definitions.Get("web")
@@ -72,7 +74,8 @@ func TestConcurrentChange(t *testing.T) {
 	if !strings.Contains(again, "Changes since you opened this page") || team() != "red" {
 		t.Fatalf("the concurrent change was overwritten, team = %q: %s", team(), again)
 	}
-	form["plan_hash"], form["revision"] = planHashPattern.FindStringSubmatch(again)[1:], revisionPattern.FindStringSubmatch(again)[1:]
+	form["plan_hash"], form["revision"] = planHashPattern.FindStringSubmatch(again)[1:],
+		revisionPattern.FindStringSubmatch(again)[1:]
 	if visit(s, "POST", "/do/set-property", form); team() != "blue" {
 		t.Errorf("the change was not applied after the warning: team = %q", team())
 	}
@@ -82,16 +85,31 @@ func TestConcurrentChange(t *testing.T) {
 func TestPassphraseIsNeverShown(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
-	mistyped := visit(s, "POST", "/do/create-passphrase", url.Values{"new": {"open sesame"}, "again": {"open sesamy"}, "step": {"do"}}).Body.String()
-	if s.World().Crypt() != nil || !strings.Contains(mistyped, "The passphrases do not match") || strings.Contains(mistyped, "sesam") {
+	mistyped := visit(s, "POST", "/do/create-passphrase", url.Values{
+		"new":   {"open sesame"},
+		"again": {"open sesamy"},
+		"step":  {"do"},
+	}).Body.String()
+	if s.World().Crypt() != nil || !strings.Contains(mistyped, "The passphrases do not match") ||
+		strings.Contains(mistyped, "sesam") {
 		t.Fatalf("a mistyped passphrase was accepted or shown: %s", mistyped)
 	}
-	created := visit(s, "POST", "/do/create-passphrase", url.Values{"new": {"open sesame"}, "again": {"open sesame"}, "step": {"do"}})
+	created := visit(s, "POST", "/do/create-passphrase", url.Values{
+		"new":   {"open sesame"},
+		"again": {"open sesame"},
+		"step":  {"do"},
+	})
 	if created.Code != http.StatusOK || s.World().Crypt() == nil {
 		t.Fatalf("the passphrase was not set: status = %d: %s", created.Code, created.Body)
 	}
-	wrong := visit(s, "POST", "/do/change-passphrase", url.Values{"old": {"open barley"}, "new": {"shut sesame"}, "again": {"shut sesame"}, "step": {"do"}})
-	if body := wrong.Body.String(); wrong.Code != http.StatusConflict || strings.Contains(body, "barley") || strings.Contains(body, "sesame") {
+	wrong := visit(s, "POST", "/do/change-passphrase", url.Values{
+		"old":   {"open barley"},
+		"new":   {"shut sesame"},
+		"again": {"shut sesame"},
+		"step":  {"do"},
+	})
+	if body := wrong.Body.String(); wrong.Code != http.StatusConflict || strings.Contains(body, "barley") ||
+		strings.Contains(body, "sesame") {
 		t.Errorf("wrong passphrase: status = %d: %s", wrong.Code, body)
 	}
 }
@@ -107,11 +125,13 @@ func TestGroupPlanWarnsOfMisplacedVolumes(t *testing.T) {
 		s.Must("PUT", "/v1/nodes/"+n, v1.NodeModify{OverrideProps: map[string]string{"Aux/rack": "a"}})
 	}
 	form := url.Values{"group": {"pair"}, "replicas": {"2"}, "pool": {"pool"}, "spread": {"Aux/rack"}}
-	if plan := visit(s, "POST", "/do/change-group", form).Body.String(); !strings.Contains(plan, "web has a replica that would violate the new policy") {
+	if plan := visit(s, "POST", "/do/change-group", form).
+		Body.String(); !strings.Contains(plan, "web has a replica that would violate the new policy") {
 		t.Errorf("the plan does not name the volume: %s", plan)
 	}
 	submitConfirmed(t, s, "/do/change-group", form)
-	if list := visit(s, "GET", "/volumes?group=pair&state=misplaced", nil).Body.String(); !strings.Contains(list, "2 replicas on nodes with Aux/rack=a") {
+	if list := visit(s, "GET", "/volumes?group=pair&state=misplaced", nil).
+		Body.String(); !strings.Contains(list, "2 replicas on nodes with Aux/rack=a") {
 		t.Errorf("the list does not explain the policy violation: %s", list)
 	}
 }

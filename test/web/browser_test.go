@@ -29,7 +29,8 @@ func startBrowser(t *testing.T) context.Context {
 	tools.Need(t, "chromium")
 	// These tests run as root, for which the browser has no sandbox. The browser must outlive the test's
 	// context because cleanup functions still use it.
-	ctx, stop := chromedp.NewContext(context.WithoutCancel(t.Context()), chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox))
+	ctx, stop := chromedp.NewContext(context.WithoutCancel(t.Context()),
+		chromedp.WithAllocatorOptions(chromedp.Headless, chromedp.NoSandbox))
 	t.Cleanup(stop)
 	if err := chromedp.Do(ctx, chromedp.Navigate("about:blank")); err != nil {
 		t.Fatalf("start the browser: %v", err)
@@ -133,7 +134,8 @@ func (p *tab) awaitNoText(text string) {
 // click waits for a link or button with the given text and clicks it.
 func (p *tab) click(text string) {
 	p.t.Helper()
-	find := fmt.Sprintf(`[...document.querySelectorAll("a, button, summary")].find((e) => e.innerText.trim() === %q)`, text)
+	find := fmt.Sprintf(`[...document.querySelectorAll("a, button, summary")].find((e) => e.innerText.trim() === %q)`,
+		text)
 	p.await("the button "+strconv.Quote(text), find)
 	p.do(chromedp.Evaluate[chromedp.Void](find + `.click()`))
 }
@@ -142,12 +144,14 @@ func (p *tab) click(text string) {
 func (p *tab) fill(name, value string) {
 	p.t.Helper()
 	p.await("the field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
-	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`{ const f = document.querySelector("main [name=%s]"); f.focus(); f.select?.() }`, name)), chromedp.KeyEvent(value))
+	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`{ const f = document.querySelector("main [name=%s]"); `+
+		`f.focus(); f.select?.() }`, name)), chromedp.KeyEvent(value))
 }
 
 // choose sets the value of a field without keyboard input.
 func (p *tab) choose(name, value string) {
 	p.t.Helper()
 	p.await("the field "+name, fmt.Sprintf(`document.querySelector("main [name=%s]")`, name))
-	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector("main [name=%s]").value = %q`, name, value)))
+	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector("main [name=%s]").value = %q`,
+		name, value)))
 }

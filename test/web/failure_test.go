@@ -40,7 +40,10 @@ func TestFailureWorkflows(t *testing.T) {
 		p.click("Move replica")
 		p.click("Go to web")
 		s.Await("the replica has moved", func(w *model.World) bool {
-			return slices.ContainsFunc(before, func(n string) bool { _, exists := w.Resources.Get("web", n); return !exists })
+			return slices.ContainsFunc(before, func(n string) bool {
+				_, exists := w.Resources.Get("web", n)
+				return !exists
+			})
 		})
 		p.awaitText("Healthy")
 	})
@@ -52,7 +55,8 @@ func TestFailureWorkflows(t *testing.T) {
 		s.Spawn("some", 1<<10, "small") // the volume's report includes the pool's space
 		p.awaitText("Nearly full")
 		p.click("View pool")
-		p.await("a colored usage bar", `location.pathname === "/storage" && document.querySelector(".bar.attention, .bar.bad")`)
+		p.await("a colored usage bar",
+			`location.pathname === "/storage" && document.querySelector(".bar.attention, .bar.bad")`)
 	})
 	t.Run("proxy interrupts the event stream", func(t *testing.T) {
 		s := clusterWithVolume(t, 1, "n1")
@@ -122,8 +126,13 @@ func TestSchedulesAndRemotes(t *testing.T) {
 		t.Fatalf("schedule: %+v", got)
 	}
 	for verb, want := range map[string]string{"enable": ">Unschedule<", "disable": ">Schedule<"} {
-		submitConfirmed(t, s, "/do/"+verb+"-schedule", url.Values{"volume": {"web"}, "schedule": {"nightly"}, "remote": {"offsite"}})
-		if page := visit(s, "GET", "/protection", nil).Body.String(); !strings.Contains(page, want) || !strings.Contains(page, "No volume has a backup") {
+		submitConfirmed(t, s, "/do/"+verb+"-schedule", url.Values{
+			"volume":   {"web"},
+			"schedule": {"nightly"},
+			"remote":   {"offsite"},
+		})
+		if page := visit(s, "GET", "/protection", nil).Body.String(); !strings.Contains(page, want) ||
+			!strings.Contains(page, "No volume has a backup") {
 			t.Errorf("after %s: %s", verb, page)
 		}
 	}
@@ -144,7 +153,8 @@ func TestOfflineNodeWithLastReplica(t *testing.T) {
 	defer s.Close()
 	s.Node("n1").Stop()
 	s.Await("the node is offline", func(w *model.World) bool { return alerts.Status(w).Nodes.Online == 0 })
-	if page := visit(s, "GET", "/nodes/n1", nil).Body.String(); !strings.Contains(page, `Without data</dt><dd><a href="/volumes/web">`) {
+	if page := visit(s, "GET", "/nodes/n1", nil).
+		Body.String(); !strings.Contains(page, `Without data</dt><dd><a href="/volumes/web">`) {
 		t.Errorf("the page does not name the volume: %s", page)
 	}
 }

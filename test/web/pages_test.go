@@ -73,7 +73,8 @@ func TestEveryLink(t *testing.T) {
 			queue = append(queue, to.String())
 		}
 	}
-	for _, want := range []string{"/volumes/web", "/nodes/n1", "/do/grow?volume=web", "/protection/exports", "/activity/sos", "/do/heal?volume=web&survivor=" + nodes[0]} {
+	for _, want := range []string{"/volumes/web", "/nodes/n1", "/do/grow?volume=web", "/protection/exports",
+		"/activity/sos", "/do/heal?volume=web&survivor=" + nodes[0]} {
 		if !seen[want] {
 			t.Errorf("no page links to %s", want)
 		}
@@ -103,14 +104,17 @@ func TestChangeRequiresCurrentPlan(t *testing.T) {
 	}
 	form.Set("step", "do")
 	form.Set("plan_hash", "hash of another plan")
-	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan has changed") || size() != 1<<20 {
+	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan has changed") ||
+		size() != 1<<20 {
 		t.Errorf("a plan that was not shown was executed: %s", got)
 	}
 	form.Set("plan_hash", m[1])
-	if got := visit(s, "POST", "/do/grow", form, "Sec-Fetch-Site", "cross-site"); got.Code != http.StatusForbidden || size() != 1<<20 {
+	if got := visit(s, "POST", "/do/grow", form, "Sec-Fetch-Site", "cross-site"); got.Code != http.StatusForbidden ||
+		size() != 1<<20 {
 		t.Errorf("a cross-origin request was not rejected: status = %d", got.Code)
 	}
-	if got := visit(s, "POST", "/do/grow", form).Body.String(); strings.Contains(got, "Nothing was changed") || size() != 2<<20 {
+	if got := visit(s, "POST", "/do/grow", form).Body.String(); strings.Contains(got, "Nothing was changed") ||
+		size() != 2<<20 {
 		t.Errorf("the change was not applied: %s", got)
 	}
 	if got := visit(s, "POST", "/do/grow", form).Body.String(); !strings.Contains(got, "the plan has changed") {
@@ -150,15 +154,24 @@ func TestErrorKeepsInput(t *testing.T) {
 	s := fixture.New(t, "n1")
 	defer s.Close()
 	s.Group("pair", 2)
-	got := visit(s, "POST", "/do/spawn", url.Values{"name": {`a"><script>alert(1)</script>`}, "size": {"1G"}, "group": {"pair"}})
+	got := visit(s, "POST", "/do/spawn", url.Values{
+		"name":  {`a"><script>alert(1)</script>`},
+		"size":  {"1G"},
+		"group": {"pair"},
+	})
 	body := got.Body.String()
-	if strings.Contains(body, "<script>alert") || !strings.Contains(body, `value="a&#34;&gt;&lt;script&gt;alert(1)&lt;/script&gt;"`) {
+	if strings.Contains(body, "<script>alert") ||
+		!strings.Contains(body, `value="a&#34;&gt;&lt;script&gt;alert(1)&lt;/script&gt;"`) {
 		t.Errorf("the input was lost or not escaped: %s", body)
 	}
 	if got.Code != http.StatusConflict || !strings.Contains(body, "Nothing was changed") {
 		t.Errorf("status = %d: %s", got.Code, body)
 	}
-	if body := visit(s, "POST", "/do/spawn", url.Values{"name": {"web"}, "size": {"much"}, "group": {"pair"}}).Body.String(); !strings.Contains(body, "is not a size") {
+	if body := visit(s, "POST", "/do/spawn", url.Values{
+		"name":  {"web"},
+		"size":  {"much"},
+		"group": {"pair"},
+	}).Body.String(); !strings.Contains(body, "is not a size") {
 		t.Errorf("the page does not report the invalid size: %s", body)
 	}
 }

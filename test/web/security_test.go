@@ -14,14 +14,18 @@ import (
 func TestCraftedLinks(t *testing.T) {
 	s := clusterWithVolume(t, 1, "n1")
 	defer s.Close()
-	for _, path := range []string{"/do/maintain?node=n1/evacuate/", "/do/delete-node?node=n1/lost/", "/do/delete-group?group=/",
-		"/do/delete-volume?volume=web/resources/n1/", "/do/delete-volume?volume=web/", "/do/delete-snapshot?volume=web&snapshot=..", "/do/remove-replica?volume=web"} {
+	for _, path := range []string{"/do/maintain?node=n1/evacuate/", "/do/delete-node?node=n1/lost/",
+		"/do/delete-group?group=/",
+		"/do/delete-volume?volume=web/resources/n1/", "/do/delete-volume?volume=web/",
+		"/do/delete-snapshot?volume=web&snapshot=..", "/do/remove-replica?volume=web"} {
 		got := visit(s, "POST", path, nil)
-		if body := got.Body.String(); strings.Contains(body, `class="effects"`) || !strings.Contains(body, "Nothing was changed") && !strings.Contains(body, "No changes") {
+		if body := got.Body.String(); strings.Contains(body, `class="effects"`) ||
+			(!strings.Contains(body, "Nothing was changed") && !strings.Contains(body, "No changes")) {
 			t.Errorf("%s: status = %d: %s", path, got.Code, body)
 		}
 	}
-	if status, body := s.Call("DELETE", "/v1/resource-definitions/web%2Fresources%2Fn1%2F?dry_run=true", nil); strings.Contains(string(body), "destroy") {
+	if status, body := s.Call("DELETE", "/v1/resource-definitions/web%2Fresources%2Fn1%2F?dry_run=true",
+		nil); strings.Contains(string(body), "destroy") {
 		t.Errorf("the API interpreted a name as a path: status = %d: %s", status, body)
 	}
 }
@@ -37,8 +41,12 @@ func TestDataLossRequiresConfirmation(t *testing.T) {
 		form       url.Values
 		isDeleted  func(*model.World) bool
 	}{
-		{"/do/delete-snapshot", "kept", url.Values{"volume": {"web"}, "snapshot": {"kept"}}, func(w *model.World) bool { return w.Snapshots.Len() == 0 }},
-		{"/do/remove-replica", "web", url.Values{"volume": {"web"}, "node": {"n1"}}, func(w *model.World) bool { return w.Resources.Len() == 0 }},
+		{"/do/delete-snapshot", "kept", url.Values{"volume": {"web"}, "snapshot": {"kept"}}, func(w *model.World) bool {
+			return w.Snapshots.Len() == 0
+		}},
+		{"/do/remove-replica", "web", url.Values{"volume": {"web"}, "node": {"n1"}}, func(w *model.World) bool {
+			return w.Resources.Len() == 0
+		}},
 	} {
 		if page := submitConfirmed(t, s, c.path, c.form); !strings.Contains(page, "Type "+c.name+" to confirm.") {
 			t.Fatalf("%s does not ask for confirmation: %s", c.path, page)
@@ -64,16 +72,22 @@ func TestRoles(t *testing.T) {
 	defer s.Close()
 	s.Group("shop", 1)
 	tokens := map[string]string{}
-	for user, body := range map[string]map[string]any{"reader": {"role": "reader"}, "tenant": {"role": "operator", "resource_groups": []string{"shop"}}} {
+	for user, body := range map[string]map[string]any{
+		"reader": {"role": "reader"},
+		"tenant": {"role": "operator", "resource_groups": []string{"shop"}},
+	} {
 		body["description"] = "<img src=x> " + user
 		for _, rc := range s.Must("POST", "/v1/controller/auth/token", body) {
 			tokens[user] += rc.ObjRefs["token"]
 		}
 	}
 	form := url.Values{"volume": {"web"}, "confirm": {"web"}, "step": {"do"}}
-	form["plan_hash"] = planHashPattern.FindStringSubmatch(visit(s, "GET", "/do/delete-volume?volume=web", nil).Body.String())[1:]
-	s.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{"Auth/TokenAuthenticationEnabled": "true"}})
-	for _, path := range []string{"/", "/search?q=web", "/web/events", "/activity/sos", "/settings/metrics", "/do/delete-volume?volume=web"} {
+	form["plan_hash"] = planHashPattern.FindStringSubmatch(visit(s, "GET", "/do/delete-volume?volume=web", nil).
+		Body.String())[1:]
+	s.Must("POST", "/v1/controller/properties",
+		v1.ControllerPropsModify{OverrideProps: map[string]string{"Auth/TokenAuthenticationEnabled": "true"}})
+	for _, path := range []string{"/", "/search?q=web", "/web/events", "/activity/sos", "/settings/metrics",
+		"/do/delete-volume?volume=web"} {
 		if got := visit(s, "GET", path, nil); got.Code != http.StatusUnauthorized {
 			t.Errorf("%s without a token: status = %d", path, got.Code)
 		}
@@ -89,10 +103,12 @@ func TestRoles(t *testing.T) {
 		if got := visit(s, "GET", "/activity/sos", nil, cookie...); got.Code != http.StatusForbidden {
 			t.Errorf("SOS report: status = %d for the %s, want 403", got.Code, user)
 		}
-		if page := visit(s, "GET", "/settings", nil, cookie...).Body.String(); strings.Contains(page, "Revoke") || strings.Contains(page, token) || !strings.Contains(page, "Log out") {
+		if page := visit(s, "GET", "/settings", nil, cookie...).Body.String(); strings.Contains(page, "Revoke") ||
+			strings.Contains(page, token) || !strings.Contains(page, "Log out") {
 			t.Errorf("unexpected settings page for the %s: %s", user, page)
 		}
-		if cookies := visit(s, "POST", "/web/logout", nil, cookie...).Result().Cookies(); len(cookies) != 1 || cookies[0].MaxAge >= 0 {
+		if cookies := visit(s, "POST", "/web/logout", nil, cookie...).Result().Cookies(); len(cookies) != 1 ||
+			cookies[0].MaxAge >= 0 {
 			t.Errorf("cookies of the %s after logout: %v", user, cookies)
 		}
 	}

@@ -94,7 +94,8 @@ func TestWorkflows(t *testing.T) {
 		s.Spawn("pair", 1<<20, "web")
 		from := s.Nodes("web")[0]
 		p := openTab(t, b, s, "/")
-		p.do(chromedp.KeyEvent("k", chromedp.KeyModifiers(chromedp.ModifierCtrl)), chromedp.KeyEvent(from+kb.Enter), chromedp.WaitVisible(chromedp.CSS(".hits a")))
+		p.do(chromedp.KeyEvent("k", chromedp.KeyModifiers(chromedp.ModifierCtrl)), chromedp.KeyEvent(from+kb.Enter),
+			chromedp.WaitVisible(chromedp.CSS(".hits a")))
 		p.do(chromedp.Focus(chromedp.CSS(".hits a")), chromedp.KeyEvent(kb.Enter))
 		p.awaitText("Failure impact")
 		p.do(chromedp.Focus(chromedp.CSS(".actions a")), chromedp.KeyEvent(kb.Enter))
@@ -113,7 +114,8 @@ func TestWorkflows(t *testing.T) {
 		s.Group("one", 1)
 		s.Spawn("one", 1<<20, "web")
 		p := openTab(t, b, s, "/volumes")
-		if _, err := chromedp.Call(p.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true}); err != nil {
+		if _, err := chromedp.Call(p.ctx, emulation.SetScriptExecutionDisabled,
+			emulation.SetScriptExecutionDisabledParams{Value: true}); err != nil {
 			t.Fatal(err)
 		}
 		p.visit("/volumes/web")
@@ -123,7 +125,8 @@ func TestWorkflows(t *testing.T) {
 		p.click("Grow volume")
 		p.click("Go to web")
 		p.awaitText("2 GiB")
-		if _, err := chromedp.Call(p.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{}); err != nil {
+		if _, err := chromedp.Call(p.ctx, emulation.SetScriptExecutionDisabled,
+			emulation.SetScriptExecutionDisabledParams{}); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -10,8 +10,12 @@ import (
 
 // Command returns the adopt command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "adopt", Short: "Migrates a running cluster from LINSTOR, or back to it: inspect, shadow, switch, revert, status.", Local: true,
+	return &cli.Command{
+		Name:  "adopt",
+		Short: "Migrates a running cluster from LINSTOR, or back to it: inspect, shadow, switch, revert, status.",
+		Local: true,
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Controller(ctx, append([]string{"adopt"}, words...))
-		}}
+		},
+	}
 }

@@ -16,21 +16,35 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{Name: "advise", Aliases: []string{"adv"}, Short: "Finds redundancy problems.",
 		Sub: []*cli.Command{
-			{Name: "resource", Aliases: []string{"r"}, Short: "Checks the current state of the resources.", Args: adviseArgs,
+			{
+				Name:    "resource",
+				Aliases: []string{"r"},
+				Short:   "Checks the current state of the resources.",
+				Args:    adviseArgs,
 				Run: func(ctx context.Context, c *cli.Call) error {
 					return run(ctx, c, resourceIssues)
-				}},
-			{Name: "maintenance", Aliases: []string{"m"}, Short: "Checks the effect of taking a node offline.", Args: func(s *args.Spec) {
-				adviseArgs(s)
-				s.Pos("node", "name of the node")
-			}, Run: func(ctx context.Context, c *cli.Call) error {
-				return run(ctx, c, func(prog string, s state) []issue { return maintenanceIssues(prog, s, c.Args.Str("node")) })
-			}},
+				},
+			},
+			{
+				Name:    "maintenance",
+				Aliases: []string{"m"},
+				Short:   "Checks the effect of taking a node offline.",
+				Args: func(s *args.Spec) {
+					adviseArgs(s)
+					s.Pos("node", "name of the node")
+				},
+				Run: func(ctx context.Context, c *cli.Call) error {
+					return run(ctx, c, func(prog string, s state) []issue {
+						return maintenanceIssues(prog, s, c.Args.Str("node"))
+					})
+				},
+			},
 		}}
 }
 
 func adviseArgs(s *args.Spec) {
-	s.Opt("-f,--filter", "only these issues").OneOrMore().Choose(singleReplica, splitBrain, disklessInUse, tooFew, tooMany, noTiebreaker)
+	s.Opt("-f,--filter", "only these issues").OneOrMore().Choose(singleReplica, splitBrain, disklessInUse, tooFew,
+		tooMany, noTiebreaker)
 	s.Opt("-r,--resources", "only these resources").OneOrMore()
 	cli.Pastable(s)
 }
@@ -64,7 +78,8 @@ func read(ctx context.Context, c *cli.Call) (state, error) {
 		return s, err
 	}
 	names := c.Args.List("resources")
-	if s.definitions, err = api.ResourceDefinitions.List(ctx, client.Filter("resource_definitions", names...)); err != nil {
+	if s.definitions, err = api.ResourceDefinitions.List(ctx,
+		client.Filter("resource_definitions", names...)); err != nil {
 		return s, err
 	}
 	if s.groups, err = api.ResourceGroups.List(ctx); err != nil {

@@ -58,14 +58,17 @@ func resourceIssues(prog string, s state) []issue {
 		case isUnreplicated(diskful):
 			// Deleting a disk would destroy its data, and an added disk would be empty.
 		case desired > 0 && len(diskful) < desired:
-			out = append(out, issue{tooFew, d.Name, fmt.Sprintf("Resource expected to have %d replicas, got only %d.", desired, len(diskful)),
+			out = append(out, issue{tooFew, d.Name, fmt.Sprintf("Resource expected to have %d replicas, got only %d.",
+				desired, len(diskful)),
 				fmt.Sprintf("%s rd ap --place-count %d %s", prog, desired, d.Name)})
 		case desired > 0 && len(diskful) > desired:
-			out = append(out, issue{tooMany, d.Name, fmt.Sprintf("Resource should only have %d replicas, but has %d.", desired, len(diskful)),
+			out = append(out, issue{tooMany, d.Name, fmt.Sprintf("Resource should only have %d replicas, but has %d.",
+				desired, len(diskful)),
 				fmt.Sprintf("%s r d %s %s", prog, unusedNode(diskful), d.Name)})
 		}
 		if len(diskful) == 2 && len(diskless) == 0 {
-			out = append(out, issue{noTiebreaker, d.Name, "Resource has 2 replicas but no tie-breaker, could lead to split brain.",
+			out = append(out, issue{noTiebreaker, d.Name,
+				"Resource has 2 replicas but no tie-breaker, could lead to split brain.",
 				fmt.Sprintf("%s rd ap --drbd-diskless --place-count 1 %s", prog, d.Name)})
 		}
 		out = append(out, s.disklessIssues(prog, d, diskless)...)
@@ -98,7 +101,8 @@ func (s state) disklessIssues(prog string, d v1.ResourceDefinition, diskless []v
 	var out []issue
 	for _, r := range diskless {
 		if pool := s.poolFor(d, r.NodeName); inUse(r) && pool != "" {
-			out = append(out, issue{disklessInUse, d.Name, fmt.Sprintf("Resource is in use on diskless node '%s', which has a matching storage pool.", r.NodeName),
+			out = append(out, issue{disklessInUse, d.Name,
+				fmt.Sprintf("Resource is in use on diskless node '%s', which has a matching storage pool.", r.NodeName),
 				fmt.Sprintf("%s r td -s %s %s %s", prog, pool, r.NodeName, d.Name)})
 		}
 	}
@@ -137,13 +141,16 @@ func maintenanceIssues(prog string, s state, node string) []issue {
 				fmt.Sprintf("Resource is not replicated; its data on node '%s' exists on no other node.", node),
 				fmt.Sprintf("%s rd clone %s NEW --node %s --layer-list drbd,storage", prog, d.Name, node)})
 		case len(diskful) == 1 && cli.SameName(diskful[0].NodeName, node):
-			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource has only one replica, on node '%s'.", node),
+			out = append(out, issue{singleReplica, d.Name, fmt.Sprintf("Resource has only one replica, on node '%s'.",
+				node),
 				fmt.Sprintf("%s rd ap --place-count 2 %s", prog, d.Name)})
 		case len(diskful) == 2 && len(diskless) == 0:
-			out = append(out, issue{splitBrain, d.Name, "Resource has two replicas and no tiebreaker, they could lead to split brain.",
+			out = append(out, issue{splitBrain, d.Name,
+				"Resource has two replicas and no tiebreaker, they could lead to split brain.",
 				fmt.Sprintf("%s rd ap --drbd-diskless --place-count 1 %s", prog, d.Name)})
 		case len(diskful) < 2 && len(diskless) < 2:
-			out = append(out, issue{splitBrain, d.Name, "Resource has its only replica on another node, and no replica to fail over to.",
+			out = append(out, issue{splitBrain, d.Name,
+				"Resource has its only replica on another node, and no replica to fail over to.",
 				fmt.Sprintf("%s rd ap --place-count 2 %s", prog, d.Name)})
 		}
 	}

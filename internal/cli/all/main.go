@@ -47,11 +47,23 @@ func environment() cli.Env {
 		out = table.Clean(out)
 	}
 	return cli.Env{
-		Out: out, Err: table.Clean(os.Stderr), In: os.Stdin, Getenv: os.Getenv, Environ: os.Environ(),
-		OutTTY: tty, InTTY: term.IsTerminal(int(os.Stdin.Fd())),
-		UTF8: tty && cli.UTF8Locale(os.Getenv), Width: width(tty),
-		Now: time.Now, Sleep: time.Sleep, Files: cli.Files{Root: "/"},
-		ReadPassword: readPassword, Edit: edit, Satellite: daemon("holdfast-satellite").run, Controller: daemon("holdfast-controller").run, LookupHost: net.LookupHost,
+		Out:          out,
+		Err:          table.Clean(os.Stderr),
+		In:           os.Stdin,
+		Getenv:       os.Getenv,
+		Environ:      os.Environ(),
+		OutTTY:       tty,
+		InTTY:        term.IsTerminal(int(os.Stdin.Fd())),
+		UTF8:         tty && cli.UTF8Locale(os.Getenv),
+		Width:        width(tty),
+		Now:          time.Now,
+		Sleep:        time.Sleep,
+		Files:        cli.Files{Root: "/"},
+		ReadPassword: readPassword,
+		Edit:         edit,
+		Satellite:    daemon("holdfast-satellite").run,
+		Controller:   daemon("holdfast-controller").run,
+		LookupHost:   net.LookupHost,
 	}
 }
 

@@ -39,7 +39,12 @@ func TestMatchesLinstorClient(t *testing.T) {
 		wantCode, line, _ := strings.Cut(f.Name, " ")
 		t.Run(line, func(t *testing.T) {
 			var out, stderr bytes.Buffer
-			app := &cli.App{Prog: "linstor", Version: "linstor-client 1.0.0", Commands: all.Commands(), Env: recordedEnv(t, server, &out, &stderr)}
+			app := &cli.App{
+				Prog:     "linstor",
+				Version:  "linstor-client 1.0.0",
+				Commands: all.Commands(),
+				Env:      recordedEnv(t, server, &out, &stderr),
+			}
 			code := app.Run(context.Background(), append([]string{"--no-color"}, strings.Fields(line)...))
 			if fmt.Sprint(code) != wantCode {
 				t.Errorf("exit code %d, want %s\n%s", code, wantCode, stderr.String())

@@ -18,7 +18,8 @@ import (
 // Command returns the apply command, which makes the cluster match a file.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "apply", Short: "Creates and changes objects to match a file. Shows the differences first, and never deletes anything.",
+		Name:  "apply",
+		Short: "Creates and changes objects to match a file. Shows the differences first, and never deletes anything.",
 		Args: func(s *args.Spec) {
 			s.Opt("-f,--file", "YAML or JSON file, or '-' for standard input").Require()
 		},
@@ -92,7 +93,8 @@ func show(c *cli.Call, d difference) {
 func (d *difference) execute(ctx context.Context, c *cli.Call, api *client.Client) error {
 	for i, s := range d.steps {
 		if err := c.Change(s.run(ctx, api)); err != nil {
-			fmt.Fprintf(c.Env.Err, "Failed to %s. %d of %d steps are done; run the same command again to continue.\n", s.summary, i, len(d.steps))
+			fmt.Fprintf(c.Env.Err, "Failed to %s. %d of %d steps are done; run the same command again to continue.\n",
+				s.summary, i, len(d.steps))
 			return err
 		}
 	}

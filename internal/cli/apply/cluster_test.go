@@ -140,7 +140,8 @@ func configuration(w *model.World) map[string]any {
 
 // ignoreAllocatedFields returns options that ignore the fields that each cluster allocates for itself.
 func ignoreAllocatedFields() []cmp.Option {
-	allocated := []string{".UUID", ".Created", ".Secret", ".Minor", ".Port", `["DrbdCurrentGi"]`, `["DrbdPrimarySetOn"]`,
+	allocated := []string{".UUID", ".Created", ".Secret", ".Minor", ".Port", `["DrbdCurrentGi"]`,
+		`["DrbdPrimarySetOn"]`,
 		`["Linstor/Drbd/InitialUptoDateOn"]`}
 	isAllocated := func(p cmp.Path) bool { return slices.Contains(allocated, p.Last().String()) }
 	return []cmp.Option{cmpopts.EquateEmpty(), cmp.FilterPath(isAllocated, cmp.Ignore())}
@@ -209,7 +210,8 @@ func TestExportListsOmittedObjects(t *testing.T) {
 		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "daily", FullCron: "0 2 * * *"})
 		c.Must("PUT", clustertest.BackupsPath+"/schedule/daily/enable", v1.BackupSchedule{RscName: "aa"})
 		_, _, omitted := runApply(t, c, "", "export")
-		for _, want := range []string{"replicas of: aa", "s3r", "aa/kept", "notes", "n1/n2", "Schedule/", "passphrase"} {
+		for _, want := range []string{"replicas of: aa", "s3r", "aa/kept", "notes", "n1/n2", "Schedule/",
+			"passphrase"} {
 			if !strings.Contains(omitted, want) {
 				t.Errorf("the export does not list %q as omitted:\n%s", want, omitted)
 			}

@@ -44,16 +44,26 @@ func compare(want, have Cluster) difference {
 		d.add("change", "controller", "", propLines(changed, have.Props), setController(changed))
 	}
 	compareLists(&d, "node", want.Nodes, have.Nodes, func(n Node) string { return n.Name }, d.newNode, d.node)
-	compareLists(&d, "remote", want.S3Remotes, have.S3Remotes, func(r S3Remote) string { return r.Name }, d.newRemote, d.remote)
-	compareLists(&d, "schedule", want.Schedules, have.Schedules, func(s v1.Schedule) string { return s.ScheduleName }, d.newSchedule, d.schedule)
-	compareLists(&d, "resource group", want.ResourceGroups, have.ResourceGroups, func(g Group) string { return g.Name }, d.newGroup, d.group)
-	compareLists(&d, "resource", want.Resources, have.Resources, func(r Resource) string { return r.Name }, d.newResource, d.resource)
+	compareLists(&d, "remote", want.S3Remotes, have.S3Remotes, func(r S3Remote) string {
+		return r.Name
+	}, d.newRemote, d.remote)
+	compareLists(&d, "schedule", want.Schedules, have.Schedules, func(s v1.Schedule) string {
+		return s.ScheduleName
+	}, d.newSchedule, d.schedule)
+	compareLists(&d, "resource group", want.ResourceGroups, have.ResourceGroups, func(g Group) string {
+		return g.Name
+	}, d.newGroup, d.group)
+	compareLists(&d, "resource", want.Resources, have.Resources, func(r Resource) string {
+		return r.Name
+	}, d.newResource, d.resource)
 	return d
 }
 
 // compareLists matches objects by name and calls create or change for each desired object. Surplus objects
 // are reported as drift, unless the document omits the list entirely.
-func compareLists[T any](d *difference, kind string, want, have []T, name func(T) string, create func(T), change func(want, have T)) {
+func compareLists[T any](
+	d *difference, kind string, want, have []T, name func(T) string, create func(T), change func(want, have T),
+) {
 	for _, w := range want {
 		at := slices.IndexFunc(have, func(h T) bool { return cli.SameName(name(h), name(w)) })
 		if at < 0 {
@@ -109,18 +119,22 @@ func (d *difference) node(want, have Node) {
 			}
 		}
 	}
-	compareLists(d, "storage pool of node '"+have.Name+"':", want.StoragePools, have.StoragePools, func(p Pool) string { return p.Name },
+	compareLists(d, "storage pool of node '"+have.Name+"':", want.StoragePools, have.StoragePools, func(p Pool) string {
+		return p.Name
+	},
 		func(p Pool) { d.add("create", "storage pool", p.Name+" on "+have.Name, nil, createPool(have.Name, p)) },
 		func(w, h Pool) { d.pool(have.Name, w, h) })
 }
 
 func (d *difference) pool(node string, want, have Pool) {
 	if want.ProviderKind != have.ProviderKind {
-		d.addDrift("storage pool '%s' on node '%s' is of kind %s, not %s", have.Name, node, have.ProviderKind, want.ProviderKind)
+		d.addDrift("storage pool '%s' on node '%s' is of kind %s, not %s",
+			have.Name, node, have.ProviderKind, want.ProviderKind)
 		return
 	}
 	if changed := changedProps(want.Props, have.Props); len(changed) > 0 {
-		d.add("change", "storage pool", have.Name+" on "+node, propLines(changed, have.Props), setPool(node, have.Name, changed))
+		d.add("change", "storage pool", have.Name+" on "+node, propLines(changed, have.Props),
+			setPool(node, have.Name, changed))
 	}
 }
 
@@ -129,7 +143,8 @@ func (d *difference) newRemote(r S3Remote) { d.add("create", "remote", r.Name, n
 func (d *difference) remote(want, have S3Remote) {
 	want.Name, want.AccessKeyEnv, want.SecretKeyEnv = have.Name, "", ""
 	if want != have {
-		d.add("change", "remote", have.Name, []string{"endpoint, bucket, region, path style, certificate authority or limits"}, setRemote(want))
+		d.add("change", "remote", have.Name,
+			[]string{"endpoint, bucket, region, path style, certificate authority or limits"}, setRemote(want))
 	}
 }
 

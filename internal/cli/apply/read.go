@@ -21,7 +21,8 @@ func read(ctx context.Context, api *client.Client) (Cluster, error) {
 	if c.Props, err = api.Controller.Properties(ctx); err != nil {
 		return c, err
 	}
-	for _, part := range []func(context.Context, *client.Client, *Cluster) error{readNodes, readRemotes, readGroups, readResources} {
+	for _, part := range []func(context.Context, *client.Client, *Cluster) error{readNodes, readRemotes, readGroups,
+		readResources} {
 		if err := part(ctx, api, &c); err != nil {
 			return c, err
 		}
@@ -46,8 +47,13 @@ func readNodes(ctx context.Context, api *client.Client, c *Cluster) error {
 		}
 		for _, p := range pools {
 			if p.NodeName == n.Name && !cli.SameName(p.StoragePoolName, defaultDisklessPool) {
-				out.StoragePools = append(out.StoragePools, Pool{Name: p.StoragePoolName, ProviderKind: p.ProviderKind, Props: p.Props,
-					SharedSpace: p.SharedSpace, ExternalLocking: p.ExternalLocking})
+				out.StoragePools = append(out.StoragePools, Pool{
+					Name:            p.StoragePoolName,
+					ProviderKind:    p.ProviderKind,
+					Props:           p.Props,
+					SharedSpace:     p.SharedSpace,
+					ExternalLocking: p.ExternalLocking,
+				})
 			}
 		}
 		c.Nodes = append(c.Nodes, out)
@@ -61,8 +67,16 @@ func readRemotes(ctx context.Context, api *client.Client, c *Cluster) error {
 		return err
 	}
 	for _, r := range remotes.S3Remotes {
-		c.S3Remotes = append(c.S3Remotes, S3Remote{Name: r.RemoteName, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.UsePathStyle,
-			CACertificate: *cmp.Or(r.CACertificate, new(string)), MaxRateKiB: *cmp.Or(r.MaxRateKiB, new(int32)), MaxConcurrent: *cmp.Or(r.MaxConcurrent, new(int32))})
+		c.S3Remotes = append(c.S3Remotes, S3Remote{
+			Name:          r.RemoteName,
+			Endpoint:      r.Endpoint,
+			Bucket:        r.Bucket,
+			Region:        r.Region,
+			UsePathStyle:  r.UsePathStyle,
+			CACertificate: *cmp.Or(r.CACertificate, new(string)),
+			MaxRateKiB:    *cmp.Or(r.MaxRateKiB, new(int32)),
+			MaxConcurrent: *cmp.Or(r.MaxConcurrent, new(int32)),
+		})
 	}
 	schedules, err := api.Schedules.List(ctx)
 	c.Schedules = schedules.Data

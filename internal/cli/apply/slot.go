@@ -83,7 +83,8 @@ func assignNumbers(owner string, want, have, groups []Slot) ([]Slot, error) {
 	for _, s := range have {
 		numbers = append(numbers, *s.Number)
 	}
-	return nil, fmt.Errorf("%s has the volume numbers %v, and the file does not specify which volumes it refers to; add 'volume_number' to each entry. Nothing was changed", owner, numbers)
+	return nil, fmt.Errorf("%s has the volume numbers %v, and the file does not specify which volumes it refers to; "+
+		"add 'volume_number' to each entry. Nothing was changed", owner, numbers)
 }
 
 // settableFlags returns the subset of flags that can appear in a file.

@@ -58,8 +58,13 @@ func setInterface(node string, i v1.NetInterface) action {
 
 func createPool(node string, p Pool) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.StoragePools.Create(ctx, node, v1.StoragePool{StoragePoolName: p.Name, ProviderKind: p.ProviderKind, Props: p.Props,
-			SharedSpace: p.SharedSpace, ExternalLocking: p.ExternalLocking})
+		return api.StoragePools.Create(ctx, node, v1.StoragePool{
+			StoragePoolName: p.Name,
+			ProviderKind:    p.ProviderKind,
+			Props:           p.Props,
+			SharedSpace:     p.SharedSpace,
+			ExternalLocking: p.ExternalLocking,
+		})
 	}
 }
 
@@ -70,8 +75,15 @@ func setPool(node, name string, props map[string]string) action {
 }
 
 func (r S3Remote) api() v1.S3Remote {
-	return v1.S3Remote{RemoteName: r.Name, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.UsePathStyle,
-		CACertificate: &r.CACertificate, RemoteLimits: v1.RemoteLimits{MaxRateKiB: &r.MaxRateKiB, MaxConcurrent: &r.MaxConcurrent}}
+	return v1.S3Remote{
+		RemoteName:    r.Name,
+		Endpoint:      r.Endpoint,
+		Bucket:        r.Bucket,
+		Region:        r.Region,
+		UsePathStyle:  r.UsePathStyle,
+		CACertificate: &r.CACertificate,
+		RemoteLimits:  v1.RemoteLimits{MaxRateKiB: &r.MaxRateKiB, MaxConcurrent: &r.MaxConcurrent},
+	}
 }
 
 func createRemote(r S3Remote) action {
@@ -79,7 +91,8 @@ func createRemote(r S3Remote) action {
 		out := r.api()
 		out.AccessKey, out.SecretKey = os.Getenv(r.AccessKeyEnv), os.Getenv(r.SecretKeyEnv)
 		if out.AccessKey == "" || out.SecretKey == "" {
-			return nil, fmt.Errorf("remote '%s' has no keys; name the environment variables that hold them in 'access_key_env' and 'secret_key_env', and set both", r.Name)
+			return nil, fmt.Errorf("remote '%s' has no keys; name the environment variables that hold them in "+
+				"'access_key_env' and 'secret_key_env', and set both", r.Name)
 		}
 		return api.Remotes.CreateS3(ctx, out)
 	}
@@ -99,8 +112,15 @@ func createSchedule(s v1.Schedule) action {
 
 func setSchedule(name string, s v1.Schedule) action {
 	return func(ctx context.Context, api *client.Client) (*client.Reply, error) {
-		return api.Schedules.Modify(ctx, name, v1.ScheduleModify{FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: s.KeepLocal,
-			KeepRemote: s.KeepRemote, OnFailure: s.OnFailure, MaxRetries: s.MaxRetries, RestoreTestCron: s.RestoreTestCron})
+		return api.Schedules.Modify(ctx, name, v1.ScheduleModify{
+			FullCron:        s.FullCron,
+			IncCron:         s.IncCron,
+			KeepLocal:       s.KeepLocal,
+			KeepRemote:      s.KeepRemote,
+			OnFailure:       s.OnFailure,
+			MaxRetries:      s.MaxRetries,
+			RestoreTestCron: s.RestoreTestCron,
+		})
 	}
 }
 

@@ -108,7 +108,7 @@ func (a *Arg) Label() string {
 func (a *Arg) check(v string) (string, error) {
 	if len(a.Choices) > 0 {
 		for _, c := range a.Choices {
-			if c == v || a.foldCase && strings.EqualFold(c, v) {
+			if c == v || (a.foldCase && strings.EqualFold(c, v)) {
 				return c, nil
 			}
 		}

@@ -34,21 +34,77 @@ func TestParse(t *testing.T) {
 		want       map[string][]string // dest → values
 		err        string
 	}{
-		{name: "last positional is the object", line: "n1 n2 res", want: map[string][]string{"node": {"n1", "n2"}, "resource": {"res"}}},
+		{
+			name: "last positional is the object",
+			line: "n1 n2 res",
+			want: map[string][]string{"node": {"n1", "n2"}, "resource": {"res"}},
+		},
 		{name: "list may be empty", line: "res", want: map[string][]string{"resource": {"res"}}},
-		{name: "several values", line: "res -n a b c", want: map[string][]string{"resource": {"res"}, "nodes": {"a", "b", "c"}}},
-		{name: "repeated option overrides", line: "res -n a -n b", want: map[string][]string{"resource": {"res"}, "nodes": {"b"}}},
-		{name: "no value", line: "res -s --regex", want: map[string][]string{"resource": {"res"}, "storage-pool": {}, "regex": {}}},
-		{name: "attached", line: "res --port=80 --nodes=a", want: map[string][]string{"resource": {"res"}, "port": {"80"}, "nodes": {"a"}}},
-		{name: "attached to short", line: "res -p80 -na", want: map[string][]string{"resource": {"res"}, "port": {"80"}, "nodes": {"a"}}},
-		{name: "short flags together", line: "res -fb", want: map[string][]string{"resource": {"res"}, "full": nil, "b-two": nil}},
-		{name: "flags with a value", line: "res -fp80", want: map[string][]string{"resource": {"res"}, "full": nil, "port": {"80"}}},
-		{name: "positionals reclaim values from the last option", line: "--storage-pool x y res", want: map[string][]string{"resource": {"res"}, "storage-pool": {"x", "y"}}},
-		{name: "abbreviated", line: "res --po 80 --stor x", want: map[string][]string{"resource": {"res"}, "port": {"80"}, "storage-pool": {"x"}}},
-		{name: "double dash", line: "-n a -- -x -n", want: map[string][]string{"nodes": {"a"}, "node": {"-x"}, "resource": {"-n"}}},
-		{name: "options between positionals", line: "a -p 1 b", want: map[string][]string{"node": {"a"}, "resource": {"b"}, "port": {"1"}}},
-		{name: "choice in any case", line: "res --kind SSL", want: map[string][]string{"resource": {"res"}, "kind": {"ssl"}}},
-		{name: "negative number is a value", line: "res --regex -5", want: map[string][]string{"resource": {"res"}, "regex": {"-5"}}},
+		{
+			name: "several values",
+			line: "res -n a b c",
+			want: map[string][]string{"resource": {"res"}, "nodes": {"a", "b", "c"}},
+		},
+		{
+			name: "repeated option overrides",
+			line: "res -n a -n b",
+			want: map[string][]string{"resource": {"res"}, "nodes": {"b"}},
+		},
+		{
+			name: "no value",
+			line: "res -s --regex",
+			want: map[string][]string{"resource": {"res"}, "storage-pool": {}, "regex": {}},
+		},
+		{
+			name: "attached",
+			line: "res --port=80 --nodes=a",
+			want: map[string][]string{"resource": {"res"}, "port": {"80"}, "nodes": {"a"}},
+		},
+		{
+			name: "attached to short",
+			line: "res -p80 -na",
+			want: map[string][]string{"resource": {"res"}, "port": {"80"}, "nodes": {"a"}},
+		},
+		{
+			name: "short flags together",
+			line: "res -fb",
+			want: map[string][]string{"resource": {"res"}, "full": nil, "b-two": nil},
+		},
+		{
+			name: "flags with a value",
+			line: "res -fp80",
+			want: map[string][]string{"resource": {"res"}, "full": nil, "port": {"80"}},
+		},
+		{
+			name: "positionals reclaim values from the last option",
+			line: "--storage-pool x y res",
+			want: map[string][]string{"resource": {"res"}, "storage-pool": {"x", "y"}},
+		},
+		{
+			name: "abbreviated",
+			line: "res --po 80 --stor x",
+			want: map[string][]string{"resource": {"res"}, "port": {"80"}, "storage-pool": {"x"}},
+		},
+		{
+			name: "double dash",
+			line: "-n a -- -x -n",
+			want: map[string][]string{"nodes": {"a"}, "node": {"-x"}, "resource": {"-n"}},
+		},
+		{
+			name: "options between positionals",
+			line: "a -p 1 b",
+			want: map[string][]string{"node": {"a"}, "resource": {"b"}, "port": {"1"}},
+		},
+		{
+			name: "choice in any case",
+			line: "res --kind SSL",
+			want: map[string][]string{"resource": {"res"}, "kind": {"ssl"}},
+		},
+		{
+			name: "negative number is a value",
+			line: "res --regex -5",
+			want: map[string][]string{"resource": {"res"}, "regex": {"-5"}},
+		},
 		{name: "lone dash is a value", line: "-", want: map[string][]string{"resource": {"-"}}},
 
 		{name: "too few", line: "", err: "too few arguments, missing: resource"},
@@ -56,7 +112,11 @@ func TestParse(t *testing.T) {
 		{name: "single-value option without value", line: "res -p", err: "argument -p/--port: expected one argument"},
 		{name: "not a number", line: "res -p x", err: "argument -p/--port: invalid int value: 'x'"},
 		{name: "out of range", line: "res -p 0", err: "argument -p/--port: 0 is not in the range [1..65535]"},
-		{name: "bad choice", line: "res --kind x", err: "argument --kind: invalid choice: 'x' (choose from 'Plain', 'ssl')"},
+		{
+			name: "bad choice",
+			line: "res --kind x",
+			err:  "argument --kind: invalid choice: 'x' (choose from 'Plain', 'ssl')",
+		},
 		{name: "exclusive", line: "res --a-one -b", err: "argument --b-two/-b: not allowed with argument --a-one"},
 		{name: "unknown", line: "res --what", err: "unrecognized arguments: --what"},
 		{name: "flag with value", line: "res --full=x", err: "argument --full/-f: ignored explicit argument 'x'"},
@@ -144,7 +204,8 @@ func TestRequiredAndDefault(t *testing.T) {
 // FuzzParse checks that no command line makes the parser panic, and that every parsed value occurs in the
 // command line.
 func FuzzParse(f *testing.F) {
-	for _, seed := range []string{"n1 n2 res", "-n a b", "--port=1 x", "-fp80 res", "-- -x", "--", "-", "--=x", "-=", "res --regex -5"} {
+	for _, seed := range []string{"n1 n2 res", "-n a b", "--port=1 x", "-fp80 res", "-- -x", "--", "-", "--=x", "-=",
+		"res --regex -5"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, line string) {

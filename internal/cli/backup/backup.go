@@ -12,8 +12,13 @@ import (
 
 // Command returns the backup command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "backup", Aliases: []string{"b"}, Short: "Manages backups on remotes.",
-		Sub: []*cli.Command{list(), create(), remove(), restore(), abort(), verify(), queue(), ship(), info(), schedule()}}
+	return &cli.Command{
+		Name:    "backup",
+		Aliases: []string{"b"},
+		Short:   "Manages backups on remotes.",
+		Sub: []*cli.Command{list(), create(), remove(), restore(), abort(), verify(), queue(), ship(), info(),
+			schedule()},
+	}
 }
 
 func create() *cli.Command {
@@ -28,7 +33,12 @@ func create() *cli.Command {
 			s.Pos("resource", "resource to back up")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			b := v1.BackupCreate{RscName: c.Args.Str("resource"), NodeName: c.Args.Str("node"), SnapName: c.Args.Str("snapshot"), Incremental: incrementalUnless(c, "full")}
+			b := v1.BackupCreate{
+				RscName:     c.Args.Str("resource"),
+				NodeName:    c.Args.Str("node"),
+				SnapName:    c.Args.Str("snapshot"),
+				Incremental: incrementalUnless(c, "full"),
+			}
 			api, err := c.API()
 			if err != nil {
 				return err
@@ -62,7 +72,8 @@ func restore() *cli.Command {
 			s.Opt("-r,--resource", "source resource of the backup")
 			s.Opt("-s,--snapshot", "source snapshot of the backup")
 			s.Opt("--id", "ID of the backup")
-			s.Opt("--passphrase", "passphrase of the source cluster; prompted for if no value is given").Optional().Secret()
+			s.Opt("--passphrase", "passphrase of the source cluster; prompted for if no value is given").
+				Optional().Secret()
 			targetArgs(s)
 			s.Pos("remote", "name of the remote")
 			s.Pos("target_node", "node to restore to")
@@ -85,10 +96,17 @@ func restore() *cli.Command {
 				return err
 			}
 			return c.Change(api.Backups.Restore(ctx, c.Args.Str("remote"), v1.BackupRestore{
-				SrcRscName: c.Args.Str("resource"), SrcSnapName: c.Args.Str("snapshot"), LastBackup: c.Args.Str("id"), StorPoolMap: pools,
-				TargetRscName: c.Args.Str("target_resource"), Passphrase: secret, NodeName: c.Args.Str("target_node"),
-				DownloadOnly: c.Args.Bool("download-only"), ForceRestore: c.Args.Bool("force-restore"),
-				DstRscGrp: c.Args.Str("target-resource-group"), ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
+				SrcRscName:    c.Args.Str("resource"),
+				SrcSnapName:   c.Args.Str("snapshot"),
+				LastBackup:    c.Args.Str("id"),
+				StorPoolMap:   pools,
+				TargetRscName: c.Args.Str("target_resource"),
+				Passphrase:    secret,
+				NodeName:      c.Args.Str("target_node"),
+				DownloadOnly:  c.Args.Bool("download-only"),
+				ForceRestore:  c.Args.Bool("force-restore"),
+				DstRscGrp:     c.Args.Str("target-resource-group"),
+				ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
 			}, c.Opts()...))
 		},
 	}
@@ -119,11 +137,19 @@ func ship() *cli.Command {
 				return err
 			}
 			return c.Change(api.Backups.Ship(ctx, c.Args.Str("remote"), v1.BackupShip{
-				SrcNodeName: c.Args.Str("source-node"), SrcRscName: c.Args.Str("source_resource"), DstRscName: c.Args.Str("target_resource"),
-				DstNodeName: c.Args.Str("target-node"), DstNetIfName: c.Args.Str("target-net-if"), DstStorPool: c.Args.Str("target-storage-pool"),
-				StorPoolRename: pools, DownloadOnly: c.Args.Bool("download-only"), ForceRestore: c.Args.Bool("force-restore"),
-				AllowIncremental: incrementalUnless(c, "force-full"), SrcSnapName: c.Args.Str("source-snapshot"),
-				DstRscGrp: c.Args.Str("target-resource-group"), ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
+				SrcNodeName:      c.Args.Str("source-node"),
+				SrcRscName:       c.Args.Str("source_resource"),
+				DstRscName:       c.Args.Str("target_resource"),
+				DstNodeName:      c.Args.Str("target-node"),
+				DstNetIfName:     c.Args.Str("target-net-if"),
+				DstStorPool:      c.Args.Str("target-storage-pool"),
+				StorPoolRename:   pools,
+				DownloadOnly:     c.Args.Bool("download-only"),
+				ForceRestore:     c.Args.Bool("force-restore"),
+				AllowIncremental: incrementalUnless(c, "force-full"),
+				SrcSnapName:      c.Args.Str("source-snapshot"),
+				DstRscGrp:        c.Args.Str("target-resource-group"),
+				ForceMvRscGrp:    c.Args.Bool("force-move-resource-group"),
 			}, c.Opts()...))
 		},
 	}
@@ -144,8 +170,12 @@ func abort() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Abort(ctx, c.Args.Str("remote"), v1.BackupAbort{RscName: c.Args.Str("resource"),
-				Restore: c.Args.Bool("restore"), Create: c.Args.Bool("create"), Snapshot: c.Args.Str("snapshot")}, c.Opts()...))
+			return c.Change(api.Backups.Abort(ctx, c.Args.Str("remote"), v1.BackupAbort{
+				RscName:  c.Args.Str("resource"),
+				Restore:  c.Args.Bool("restore"),
+				Create:   c.Args.Bool("create"),
+				Snapshot: c.Args.Str("snapshot"),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -157,7 +187,8 @@ func verify() *cli.Command {
 			s.Opt("-r,--resource", "verify the newest backup of this resource")
 			s.Opt("--id", "verify the backup with this ID")
 			s.Opt("-n,--node", "node that performs the verification")
-			s.Flag("--restore", "run a restore test: restore into a temporary volume, check its file system, and delete the volume")
+			s.Flag("--restore",
+				"run a restore test: restore into a temporary volume, check its file system, and delete the volume")
 			s.Pos("remote", "name of the remote")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -165,8 +196,12 @@ func verify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{RscName: c.Args.Str("resource"),
-				LastBackup: c.Args.Str("id"), NodeName: c.Args.Str("node"), Restore: c.Args.Bool("restore")}, c.Opts()...))
+			return c.Change(api.Backups.Verify(ctx, c.Args.Str("remote"), v1.BackupVerify{
+				RscName:    c.Args.Str("resource"),
+				LastBackup: c.Args.Str("id"),
+				NodeName:   c.Args.Str("node"),
+				Restore:    c.Args.Bool("restore"),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -178,17 +213,27 @@ func schedule() *cli.Command {
 		s.Pos("remote_name", "name of the remote")
 		s.Pos("schedule_name", "name of the schedule")
 	}
-	enable := &cli.Command{Name: "enable", Aliases: []string{"en"}, Short: "Enables scheduled backups.", Args: func(s *args.Spec) {
-		s.Opt("--node,--preferred-node", "node to send from")
-		s.Opt("--target-storage-pool", "storage pool to send to")
-		s.Opt("--target-resource-name", "name of the resource in the target cluster")
-		s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
-		s.Flag("--force-restore", "restore even if the resource exists")
-		s.Opt("--target-resource-group", "resource group of the target")
-		s.Flag("--force-move-resource-group,--force-mv-rg", "move an existing target to the resource group")
-		scopeArgs(s)
-	}, Run: enableSchedule}
-	disable := &cli.Command{Name: "disable", Aliases: []string{"dis"}, Short: "Disables scheduled backups.", Args: scopeArgs,
+	enable := &cli.Command{
+		Name:    "enable",
+		Aliases: []string{"en"},
+		Short:   "Enables scheduled backups.",
+		Args: func(s *args.Spec) {
+			s.Opt("--node,--preferred-node", "node to send from")
+			s.Opt("--target-storage-pool", "storage pool to send to")
+			s.Opt("--target-resource-name", "name of the resource in the target cluster")
+			s.Opt("--storpool-rename", "storage pool renames as old=new pairs").ZeroOrMore()
+			s.Flag("--force-restore", "restore even if the resource exists")
+			s.Opt("--target-resource-group", "resource group of the target")
+			s.Flag("--force-move-resource-group,--force-mv-rg", "move an existing target to the resource group")
+			scopeArgs(s)
+		},
+		Run: enableSchedule,
+	}
+	disable := &cli.Command{
+		Name:    "disable",
+		Aliases: []string{"dis"},
+		Short:   "Disables scheduled backups.",
+		Args:    scopeArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -196,18 +241,29 @@ func schedule() *cli.Command {
 			}
 			return c.Change(api.Backups.DisableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
 				v1.BackupSchedule{RscName: c.Args.Str("rd"), GrpName: c.Args.Str("rg")}, c.Opts()...))
-		}}
-	deleteCmd := &cli.Command{Name: "delete", Aliases: []string{"d"}, Short: "Removes the setting that enables or disables a schedule at this level.", Args: scopeArgs,
+		},
+	}
+	deleteCmd := &cli.Command{
+		Name:    "delete",
+		Aliases: []string{"d"},
+		Short:   "Removes the setting that enables or disables a schedule at this level.",
+		Args:    scopeArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			opts := queries(c, map[string]string{"rd": "rsc_dfn_name", "rg": "rsc_grp_name"}, nil)
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Backups.DeleteSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"), c.Opts(opts...)...))
-		}}
-	return &cli.Command{Name: "schedule", Aliases: []string{"sched"}, Short: "Selects which resources a schedule backs up.",
-		Sub: []*cli.Command{enable, disable, deleteCmd}}
+			return c.Change(api.Backups.DeleteSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
+				c.Opts(opts...)...))
+		},
+	}
+	return &cli.Command{
+		Name:    "schedule",
+		Aliases: []string{"sched"},
+		Short:   "Selects which resources a schedule backs up.",
+		Sub:     []*cli.Command{enable, disable, deleteCmd},
+	}
 }
 
 func enableSchedule(ctx context.Context, c *cli.Call) error {
@@ -219,9 +275,16 @@ func enableSchedule(ctx context.Context, c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Change(api.Backups.EnableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"), v1.BackupSchedule{
-		RscName: c.Args.Str("rd"), GrpName: c.Args.Str("rg"), NodeName: c.Args.Str("node"), DstStorPool: c.Args.Str("target-storage-pool"),
-		StorPoolRename: pools, ForceRestore: c.Args.Bool("force-restore"), DstRscName: c.Args.Str("target-resource-name"),
-		DstRscGrp: c.Args.Str("target-resource-group"), ForceMvRscGrp: c.Args.Bool("force-move-resource-group"),
-	}, c.Opts()...))
+	return c.Change(api.Backups.EnableSchedule(ctx, c.Args.Str("remote_name"), c.Args.Str("schedule_name"),
+		v1.BackupSchedule{
+			RscName:        c.Args.Str("rd"),
+			GrpName:        c.Args.Str("rg"),
+			NodeName:       c.Args.Str("node"),
+			DstStorPool:    c.Args.Str("target-storage-pool"),
+			StorPoolRename: pools,
+			ForceRestore:   c.Args.Bool("force-restore"),
+			DstRscName:     c.Args.Str("target-resource-name"),
+			DstRscGrp:      c.Args.Str("target-resource-group"),
+			ForceMvRscGrp:  c.Args.Bool("force-move-resource-group"),
+		}, c.Opts()...))
 }

@@ -36,19 +36,24 @@ func remove() *cli.Command {
 			cascade(s)
 			s.Pos("remote", "name of the remote")
 		}, func(c *cli.Call) []client.Option {
-			return queries(c, map[string]string{"time": "timestamp", "resource": "resource_name", "node": "node_name"}, common)
+			return queries(c, map[string]string{
+				"time":     "timestamp",
+				"resource": "resource_name",
+				"node":     "node_name",
+			}, common)
 		}),
-		deleteCommand("all", "a", "Deletes all backups on the remote, or all backups of this cluster.", func(s *args.Spec) {
-			s.Flag("-c,--cluster", "only backups of this cluster")
-			dryRun(s)
-			s.Flag("--keep-snaps,--keep-snapshots", "keep the snapshots of the backups")
-			s.Pos("remote", "name of the remote")
-		}, func(c *cli.Call) []client.Option {
-			if c.Args.Bool("cluster") {
-				return queries(c, nil, with(map[string]string{"cluster": "all_local_cluster"}))
-			}
-			return append(queries(c, nil, common), client.Query("all", "True"))
-		}),
+		deleteCommand("all", "a", "Deletes all backups on the remote, or all backups of this cluster.",
+			func(s *args.Spec) {
+				s.Flag("-c,--cluster", "only backups of this cluster")
+				dryRun(s)
+				s.Flag("--keep-snaps,--keep-snapshots", "keep the snapshots of the backups")
+				s.Pos("remote", "name of the remote")
+			}, func(c *cli.Call) []client.Option {
+				if c.Args.Bool("cluster") {
+					return queries(c, nil, with(map[string]string{"cluster": "all_local_cluster"}))
+				}
+				return append(queries(c, nil, common), client.Query("all", "True"))
+			}),
 		deleteCommand("s3key", "s3", "Deletes one object from the bucket.", func(s *args.Spec) {
 			dryRun(s)
 			s.Pos("remote", "name of the remote")
@@ -67,7 +72,9 @@ func cascade(s *args.Spec) {
 	s.Flag("--keep-snaps,--keep-snapshots", "keep the snapshots of the backups")
 }
 
-func deleteCommand(name, alias, short string, declare func(*args.Spec), selection func(*cli.Call) []client.Option) *cli.Command {
+func deleteCommand(
+	name, alias, short string, declare func(*args.Spec), selection func(*cli.Call) []client.Option,
+) *cli.Command {
 	cmd := &cli.Command{Name: name, Short: short, Args: declare, Run: func(ctx context.Context, c *cli.Call) error {
 		api, err := c.API()
 		if err != nil {

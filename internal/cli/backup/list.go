@@ -30,7 +30,10 @@ func list() *cli.Command {
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupList, error) {
 				return api.Backups.List(ctx, c.Args.Str("remote_name"),
-					append(o, queries(c, map[string]string{"resource": "rsc_name", "snapshot": "snap_name"}, nil)...)...)
+					append(o, queries(c, map[string]string{
+						"resource": "rsc_name",
+						"snapshot": "snap_name",
+					}, nil)...)...)
 			}, nil, func(l v1.BackupList) error { return show(c, l) })
 		},
 	}
@@ -64,7 +67,8 @@ func show(c *cli.Call, l v1.BackupList) error {
 		case b.FailMessages != "":
 			st = table.Colored("Not restorable: "+b.FailMessages, table.Red)
 		}
-		cells := []table.Cell{table.Text(b.OriginRsc), table.Text(b.OriginSnap), table.Text(cli.Date(b.FinishedTimestamp)),
+		cells := []table.Cell{table.Text(b.OriginRsc), table.Text(b.OriginSnap),
+			table.Text(cli.Date(b.FinishedTimestamp)),
 			table.Text(strings.TrimSuffix(b.BasedOnID, ".meta")), st}
 		if ids {
 			cells = append(cells, table.Text(b.ID))
@@ -122,7 +126,8 @@ func verificationText(p *v1.BackupVerification) string {
 	if p.FileSystem != "" {
 		checked = ", " + p.FileSystem + " checked"
 	}
-	return fmt.Sprintf("%s %s (%s in %s%s)", method, cli.Date(p.Timestamp), cli.FormatSize(p.SizeKiB), duration(p.DurationMS), checked)
+	return fmt.Sprintf("%s %s (%s in %s%s)",
+		method, cli.Date(p.Timestamp), cli.FormatSize(p.SizeKiB), duration(p.DurationMS), checked)
 }
 
 // queries converts options to query parameters. texts and flags map option keys to parameter names. A text
@@ -156,9 +161,12 @@ func queue() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupQueues, error) {
-				o = append(o, client.Filter("nodes", c.Args.List("nodes")...), client.Filter("snapshots", c.Args.List("snaps")...),
-					client.Filter("resources", c.Args.List("rscs")...), client.Filter("remotes", c.Args.List("remotes")...))
-				return api.Backups.Queue(ctx, append(o, queries(c, nil, map[string]string{"snap-to-node": "snap_to_node"})...)...)
+				o = append(o, client.Filter("nodes", c.Args.List("nodes")...),
+					client.Filter("snapshots", c.Args.List("snaps")...),
+					client.Filter("resources", c.Args.List("rscs")...),
+					client.Filter("remotes", c.Args.List("remotes")...))
+				return api.Backups.Queue(ctx,
+					append(o, queries(c, nil, map[string]string{"snap-to-node": "snap_to_node"})...)...)
 			}, nil, func(q v1.BackupQueues) error { return showQueue(c, q) })
 		},
 	}}}
@@ -170,7 +178,8 @@ func showQueue(c *cli.Call, q v1.BackupQueues) error {
 		columns = append(columns, "Reason")
 	}
 	snap := func(s v1.SnapQueue) []string {
-		return []string{s.ResourceName, s.SnapshotName, s.RemoteName, strings.TrimSuffix(s.BasedOn, ".meta"), cli.Date(s.StartTimestamp), s.PrefNode, s.Reason}[:len(columns)]
+		return []string{s.ResourceName, s.SnapshotName, s.RemoteName, strings.TrimSuffix(s.BasedOn, ".meta"),
+			cli.Date(s.StartTimestamp), s.PrefNode, s.Reason}[:len(columns)]
 	}
 	if c.Args.Bool("snap-to-node") {
 		t := c.Table().Columns(append(columns, "Node")...)
@@ -192,7 +201,9 @@ func showQueue(c *cli.Call, q v1.BackupQueues) error {
 
 func info() *cli.Command {
 	return &cli.Command{
-		Name: "info", Aliases: []string{"i"}, Short: "Prints the download size of a backup and whether it fits into the target pools.",
+		Name:    "info",
+		Aliases: []string{"i"},
+		Short:   "Prints the download size of a backup and whether it fits into the target pools.",
 		Args: func(s *args.Spec) {
 			s.Opt("-r,--resource", "source resource of the backup")
 			s.Opt("-s,--snapshot", "source snapshot of the backup")
@@ -208,8 +219,13 @@ func info() *cli.Command {
 				return err
 			}
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.BackupInfo, error) {
-				return api.Backups.Info(ctx, c.Args.Str("remote"), v1.BackupInfoRequest{SrcRscName: c.Args.Str("resource"),
-					SrcSnapName: c.Args.Str("snapshot"), LastBackup: c.Args.Str("id"), StorPoolMap: pools, NodeName: c.Args.Str("target_node")}, o...)
+				return api.Backups.Info(ctx, c.Args.Str("remote"), v1.BackupInfoRequest{
+					SrcRscName:  c.Args.Str("resource"),
+					SrcSnapName: c.Args.Str("snapshot"),
+					LastBackup:  c.Args.Str("id"),
+					StorPoolMap: pools,
+					NodeName:    c.Args.Str("target_node"),
+				}, o...)
 			}, nil, func(b v1.BackupInfo) error {
 				if c.Globals.Curl {
 					return nil
@@ -221,8 +237,10 @@ func info() *cli.Command {
 }
 
 func showInfo(c *cli.Call, b v1.BackupInfo) error {
-	t := c.Table().Columns("Resource", "Snapshot", "Full_Backup", "Latest_Backup", "Backup_Count", "Download_Size", "Allocated_Size")
-	t.Strings(b.Rsc, b.Snap, b.Full, b.Latest, fmt.Sprint(b.Count), cli.FormatSize(b.DlSizeKiB), cli.FormatSize(b.AllocSizeKiB))
+	t := c.Table().Columns("Resource", "Snapshot", "Full_Backup", "Latest_Backup", "Backup_Count", "Download_Size",
+		"Allocated_Size")
+	t.Strings(b.Rsc, b.Snap, b.Full, b.Latest, fmt.Sprint(b.Count), cli.FormatSize(b.DlSizeKiB),
+		cli.FormatSize(b.AllocSizeKiB))
 	if err := t.Render(c.Env.Out); err != nil {
 		return err
 	}
@@ -241,7 +259,8 @@ func showInfo(c *cli.Call, b v1.BackupInfo) error {
 			if target {
 				cells = append(cells, remaining(p, i)...)
 			}
-			t.Row(append(cells, table.Text(v.Name), table.Text(string(v.LayerType)), table.Text(cli.FormatSize(v.DlSizeKiB)),
+			t.Row(append(cells, table.Text(v.Name), table.Text(string(v.LayerType)),
+				table.Text(cli.FormatSize(v.DlSizeKiB)),
 				optionalSize(v.AllocSizeKiB), optionalSize(v.UsableSizeKiB))...)
 		}
 	}

@@ -22,16 +22,23 @@ func Commands() []*cli.Command {
 			Run:  func(_ context.Context, c *cli.Call) error { return c.Help(c.Args.List("command")) },
 		},
 		{
-			Name: "list-commands", Aliases: []string{"commands", "list"}, Short: "Prints all commands.", Transaction: true,
-			Args: func(s *args.Spec) { s.Flag("-t,--tree", "include subcommands") },
+			Name:        "list-commands",
+			Aliases:     []string{"commands", "list"},
+			Short:       "Prints all commands.",
+			Transaction: true,
+			Args:        func(s *args.Spec) { s.Flag("-t,--tree", "include subcommands") },
 			Run: func(_ context.Context, c *cli.Call) error {
 				c.Printf("%s", c.App.CommandList(c.Args.Bool("tree")))
 				return nil
 			},
 		},
 		{
-			Name: "exit", Aliases: []string{"quit"}, Short: "Ends the interactive mode.", Hidden: true, Transaction: true,
-			Run: func(_ context.Context, c *cli.Call) error { c.Leave(); return nil },
+			Name:        "exit",
+			Aliases:     []string{"quit"},
+			Short:       "Ends the interactive mode.",
+			Hidden:      true,
+			Transaction: true,
+			Run:         func(_ context.Context, c *cli.Call) error { c.Leave(); return nil },
 		},
 	}
 }

@@ -87,10 +87,15 @@ func defaultResponse(r *http.Request) response {
 		return fileResponse("plan")
 	}
 	switch {
-	case r.Method == http.MethodGet, r.Method == http.MethodOptions, strings.HasSuffix(path, "query-size-info"), strings.HasSuffix(path, "backups/info"):
+	case r.Method == http.MethodGet, r.Method == http.MethodOptions, strings.HasSuffix(path, "query-size-info"),
+		strings.HasSuffix(path, "backups/info"):
 		return fileResponse("api/" + path)
 	case strings.HasSuffix(path, "/clone"):
-		return response{http.StatusCreated, []byte(`{"location":"/v1/x","source_name":"db","clone_name":"copy","messages":[{"ret_code":1,"message":"Clone started."}]}`)}
+		return response{
+			http.StatusCreated,
+			[]byte(`{"location":"/v1/x","source_name":"db","clone_name":"copy","messages":[{"ret_code":1,` +
+				`"message":"Clone started."}]}`),
+		}
 	default:
 		return response{http.StatusOK, fmt.Appendf(nil, `[{"ret_code":1,"message":"%s %s"}]`, r.Method, path)}
 	}
@@ -99,7 +104,9 @@ func defaultResponse(r *http.Request) response {
 func fileResponse(name string) response {
 	text, err := data.ReadFile("testdata/" + name + ".json")
 	if err != nil {
-		return response{http.StatusNotFound, fmt.Appendf(nil, `[{"ret_code":-4611686018427387604,"message":"%s not found"}]`, name)}
+		return response{
+			http.StatusNotFound, fmt.Appendf(nil, `[{"ret_code":-4611686018427387604,"message":"%s not found"}]`, name),
+		}
 	}
 	return response{http.StatusOK, text}
 }

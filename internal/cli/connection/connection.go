@@ -24,8 +24,9 @@ type patch struct {
 type kind struct {
 	// resource is the name of the positional argument for the resource. It is empty for node connections.
 	resource string
-	modify   func(ctx context.Context, c *cli.Call, api *client.Client, nodeA, nodeB string, p patch) (*client.Reply, error)
-	props    func(ctx context.Context, c *cli.Call, nodeA, nodeB string) (map[string]string, error)
+	modify   func(ctx context.Context, c *cli.Call, api *client.Client, nodeA, nodeB string,
+		p patch) (*client.Reply, error)
+	props func(ctx context.Context, c *cli.Call, nodeA, nodeB string) (map[string]string, error)
 }
 
 func (k kind) object(nodeA, nodeB string) []cli.Positional {
@@ -37,21 +38,24 @@ func (k kind) object(nodeA, nodeB string) []cli.Positional {
 }
 
 func (k kind) commands() []*cli.Command {
-	change := func(a, b string) func(context.Context, *cli.Call, *client.Client, cli.PropsPatch) (*client.Reply, error) {
+	change := func(a, b string) func(context.Context, *cli.Call, *client.Client,
+		cli.PropsPatch) (*client.Reply, error) {
 		return func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 			return k.modify(ctx, c, api, c.Args.Str(a), c.Args.Str(b), patch{PropsPatch: p})
 		}
 	}
 	options := func(name, alias string) *cli.Command {
-		return cli.DRBDOptions(name, alias, k.object("node_a", "node_b"), []cli.Section{cli.SectionPeer, cli.SectionNet}, change("node_a", "node_b"))
+		return cli.DRBDOptions(name, alias, k.object("node_a", "node_b"),
+			[]cli.Section{cli.SectionPeer, cli.SectionNet}, change("node_a", "node_b"))
 	}
 	legacyOptions := options("drbd-options", "opt")
 	legacyOptions.Hidden = true // the name that the LINSTOR User's Guide uses
 	return []*cli.Command{
 		legacyOptions,
-		cli.ListProperties(k.object("node_name_a", "node_name_b"), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-			return k.props(ctx, c, c.Args.Str("node_name_a"), c.Args.Str("node_name_b"))
-		}),
+		cli.ListProperties(k.object("node_name_a", "node_name_b"), false,
+			func(ctx context.Context, c *cli.Call) (map[string]string, error) {
+				return k.props(ctx, c, c.Args.Str("node_name_a"), c.Args.Str("node_name_b"))
+			}),
 		cli.SetProperty(k.object("node_name_a", "node_name_b"), change("node_name_a", "node_name_b")),
 		options("drbd-peer-options", "popt"),
 		k.paths(),
@@ -134,14 +138,22 @@ func propsText(props map[string]string) string {
 // NodeCommand returns the node-connection command.
 func NodeCommand() *cli.Command {
 	k := kind{
-		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string, p patch) (*client.Reply, error) {
-			return api.Connections.ModifyNodes(ctx, a, b, v1.NodeConnectionModify{OverrideProps: p.Override, DeleteProps: p.Delete,
-				DeleteNamespaces: p.namespaces}, c.Opts()...)
+		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string,
+			p patch) (*client.Reply, error) {
+			return api.Connections.ModifyNodes(ctx, a, b, v1.NodeConnectionModify{
+				OverrideProps:    p.Override,
+				DeleteProps:      p.Delete,
+				DeleteNamespaces: p.namespaces,
+			}, c.Opts()...)
 		},
 		props: nodeProps,
 	}
-	return &cli.Command{Name: "node-connection", Aliases: []string{"nc"}, Short: "Manages the connections between nodes.",
-		Sub: append([]*cli.Command{listNodes()}, k.commands()...)}
+	return &cli.Command{
+		Name:    "node-connection",
+		Aliases: []string{"nc"},
+		Short:   "Manages the connections between nodes.",
+		Sub:     append([]*cli.Command{listNodes()}, k.commands()...),
+	}
 }
 
 func nodeProps(ctx context.Context, c *cli.Call, a, b string) (map[string]string, error) {

@@ -46,14 +46,19 @@ func listNodes() *cli.Command {
 func ResourceCommand() *cli.Command {
 	k := kind{
 		resource: "resource_name",
-		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string, p patch) (*client.Reply, error) {
+		modify: func(ctx context.Context, c *cli.Call, api *client.Client, a, b string,
+			p patch) (*client.Reply, error) {
 			return api.Connections.ModifyResource(ctx, c.Args.Str("resource_name"), a, b, v1.ResourceConnectionModify{
 				OverrideProps: p.Override, DeleteProps: p.Delete, DeleteNamespaces: p.namespaces}, c.Opts()...)
 		},
 		props: resourceProps,
 	}
-	return &cli.Command{Name: "resource-connection", Aliases: []string{"rc"}, Short: "Manages the connections between the replicas of a resource.",
-		Sub: append([]*cli.Command{listResources()}, k.commands()...)}
+	return &cli.Command{
+		Name:    "resource-connection",
+		Aliases: []string{"rc"},
+		Short:   "Manages the connections between the replicas of a resource.",
+		Sub:     append([]*cli.Command{listResources()}, k.commands()...),
+	}
 }
 
 func resourceProps(ctx context.Context, c *cli.Call, a, b string) (map[string]string, error) {
@@ -83,21 +88,23 @@ func listResources() *cli.Command {
 			s.Pos("resource_name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceConnection, error) {
-				return api.Connections.Resources(ctx, c.Args.Str("resource_name"), o...)
-			}, legacyResources, func(list []v1.ResourceConnection) error {
-				t := c.Table().Columns("Source", "Target", "Properties", "Port")
-				c.PropColumns(t)
-				for _, r := range list {
-					port := ""
-					if r.Port > 0 {
-						port = fmt.Sprint(r.Port)
+			return cli.Fetch(c, cli.Wrapped,
+				func(api *client.Client, o ...client.Option) ([]v1.ResourceConnection, error) {
+					return api.Connections.Resources(ctx, c.Args.Str("resource_name"), o...)
+				}, legacyResources, func(list []v1.ResourceConnection) error {
+					t := c.Table().Columns("Source", "Target", "Properties", "Port")
+					c.PropColumns(t)
+					for _, r := range list {
+						port := ""
+						if r.Port > 0 {
+							port = fmt.Sprint(r.Port)
+						}
+						cells := []table.Cell{table.Text(r.NodeA), table.Text(r.NodeB), table.Text(propsText(r.Props)),
+							table.Text(port)}
+						t.Row(append(cells, c.PropCells(r.Props)...)...)
 					}
-					cells := []table.Cell{table.Text(r.NodeA), table.Text(r.NodeB), table.Text(propsText(r.Props)), table.Text(port)}
-					t.Row(append(cells, c.PropCells(r.Props)...)...)
-				}
-				return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
-			})
+					return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
+				})
 		},
 	}
 }

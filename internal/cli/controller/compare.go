@@ -12,7 +12,8 @@ import (
 
 func compare() *cli.Command {
 	return &cli.Command{
-		Name: "compare", Short: "Shows what the nodes would do to match the controller's database, and ends safe mode on request.",
+		Name:  "compare",
+		Short: "Shows what the nodes would do to match the controller's database, and ends safe mode on request.",
 		Args: func(s *args.Spec) {
 			s.Flag("--confirm", "end safe mode and send instructions to the nodes again")
 			s.Flag("--ignore-unreachable", "with --confirm: proceed even if some nodes cannot be queried")
@@ -39,13 +40,15 @@ func showComparison(ctx context.Context, c *cli.Call) error {
 		return api.Controller.Compare(ctx, o...)
 	}, nil, func(got v1.Comparison) error {
 		if got.SafeMode != "" {
-			c.Printf("%s The controller is in safe mode and changes nothing on the nodes: %s.\n", c.Paint("WARNING:", table.Yellow), got.SafeMode)
+			c.Printf("%s The controller is in safe mode and changes nothing on the nodes: %s.\n",
+				c.Paint("WARNING:", table.Yellow), got.SafeMode)
 		}
 		for _, n := range got.Nodes {
 			c.PlanNode(n)
 		}
 		if got.SafeMode != "" {
-			c.Printf("\nIf these steps are correct, run '%s controller compare --confirm' to end safe mode.\nOtherwise, stop the controller and restore a newer database backup.\n", c.Prog())
+			c.Printf("\nIf these steps are correct, run '%s controller compare --confirm' to end safe mode.\n"+
+				"Otherwise, stop the controller and restore a newer database backup.\n", c.Prog())
 		}
 		return nil
 	})

@@ -13,8 +13,13 @@ import (
 
 // Command returns the controller command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "controller", Aliases: []string{"c"}, Short: "Manages the controller and the settings of the cluster.",
-		Sub: []*cli.Command{listProperties(), setProperty(), options(), setLogLevel(), version(), queryMaxVolumeSize(), which(), backup(), compare()}}
+	return &cli.Command{
+		Name:    "controller",
+		Aliases: []string{"c"},
+		Short:   "Manages the controller and the settings of the cluster.",
+		Sub: []*cli.Command{listProperties(), setProperty(), options(), setLogLevel(), version(),
+			queryMaxVolumeSize(), which(), backup(), compare()},
+	}
 }
 
 func listProperties() *cli.Command {
@@ -28,7 +33,10 @@ func listProperties() *cli.Command {
 }
 
 func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-	return api.Controller.Modify(ctx, v1.ControllerPropsModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+	return api.Controller.Modify(ctx, v1.ControllerPropsModify{
+		OverrideProps: p.Override,
+		DeleteProps:   p.Delete,
+	}, c.Opts()...)
 }
 
 func setProperty() *cli.Command { return cli.SetProperty(nil, change) }
@@ -39,7 +47,9 @@ func options() *cli.Command {
 
 func setLogLevel() *cli.Command {
 	return &cli.Command{
-		Name: "set-log-level", Aliases: []string{"setloglevel"}, Short: "Sets the log level of the controller, and optionally of all satellites.",
+		Name:    "set-log-level",
+		Aliases: []string{"setloglevel"},
+		Short:   "Sets the log level of the controller, and optionally of all satellites.",
 		Args: func(s *args.Spec) {
 			s.Flag("--library,--lib", "set the level of the libraries too")
 			s.Flag("--global", "set the level of all satellites too")
@@ -127,14 +137,18 @@ func backup() *cli.Command {
 
 func queryMaxVolumeSize() *cli.Command {
 	return &cli.Command{
-		Name: "query-max-volume-size", Aliases: []string{"qmvs"}, Short: "Prints the largest possible volume per storage pool.",
+		Name:    "query-max-volume-size",
+		Aliases: []string{"qmvs"},
+		Short:   "Prints the largest possible volume per storage pool.",
 		Args: func(s *args.Spec) {
 			s.Opt("--storage-pool,-s", "only this storage pool")
 			s.Opt("--do-not-place-with", "avoid nodes that have one of these resources").OneOrMore()
-			s.Opt("--do-not-place-with-regex", "avoid nodes that have a resource whose name matches this regular expression")
+			s.Opt("--do-not-place-with-regex",
+				"avoid nodes that have a resource whose name matches this regular expression")
 			s.Opt("--replicas-on-same", "nodes with the same value of these Aux properties").OneOrMore()
 			s.Opt("--replicas-on-different", "nodes with different values of these Aux properties").OneOrMore()
-			s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").ZeroOrMore()
+			s.Opt("--x-replicas-on-different", "pairs of an Aux property and the number of replicas allowed per value").
+				ZeroOrMore()
 			cli.Pastable(s)
 			s.Pos("replica_count", "number of replicas").Range(1, 1<<15)
 		},

@@ -9,8 +9,12 @@ import (
 
 // Command returns the docker-volume command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "docker-volume", Short: "Serves the cluster's volumes to Docker on this host.", Local: true,
+	return &cli.Command{
+		Name:  "docker-volume",
+		Short: "Serves the cluster's volumes to Docker on this host.",
+		Local: true,
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Satellite(ctx, append([]string{"docker-volume"}, words...))
-		}}
+		},
+	}
 }

@@ -32,7 +32,11 @@ func Command() *cli.Command {
 
 func run(ctx context.Context, c *cli.Call) error {
 	names := c.Args.List("resource")
-	req := v1.DoctorRequest{Survivor: c.Args.Str("survivor"), WithoutSnapshot: c.Args.Bool("without-snapshot"), Reconnect: c.Args.Bool("reconnect")}
+	req := v1.DoctorRequest{
+		Survivor:        c.Args.Str("survivor"),
+		WithoutSnapshot: c.Args.Bool("without-snapshot"),
+		Reconnect:       c.Args.Bool("reconnect"),
+	}
 	if req == (v1.DoctorRequest{}) {
 		return diagnose(ctx, c, names)
 	}
@@ -95,7 +99,8 @@ func show(c *cli.Call, d v1.Diagnosis) {
 	for _, f := range d.Findings {
 		label := f.Kind
 		if label == v1.DoctorUnreachable {
-			label = v1.AlertUnknown // Only the satellite is known to be unreachable. The status command uses the same label.
+			// Only the satellite is known to be unreachable. The status command uses the same label.
+			label = v1.AlertUnknown
 		}
 		text := "[" + label + "] " + f.Message
 		if f.Since > 0 {
@@ -123,7 +128,8 @@ func show(c *cli.Call, d v1.Diagnosis) {
 		}
 	}
 	for _, p := range d.Pending {
-		text := "Pending choice: " + p.Node + " will be overwritten with the data of " + strings.Join(p.Survivors, " and ") +
+		text := "Pending choice: " + p.Node + " will be overwritten with the data of " +
+			strings.Join(p.Survivors, " and ") +
 			" once its own data is saved in snapshot " + p.Snapshot + "."
 		if p.WaitingFor != "" {
 			text += " Waiting: " + strings.TrimSuffix(p.WaitingFor, ".") + "."

@@ -33,20 +33,27 @@ func enable() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.EnableProxy(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name_a"), c.Args.Str("node_name_b"),
+			return c.Change(api.ResourceDefinitions.EnableProxy(ctx, c.Args.Str("resource_name"),
+				c.Args.Str("node_name_a"), c.Args.Str("node_name_b"),
 				v1.DrbdProxyEnable{Port: int32(c.Args.Int("port"))}, c.Opts()...))
 		}}
 }
 
 func disable() *cli.Command {
-	return &cli.Command{Name: "disable", Aliases: []string{"d"}, Short: "Disables DRBD Proxy between two nodes.", Args: pairArgs,
+	return &cli.Command{
+		Name:    "disable",
+		Aliases: []string{"d"},
+		Short:   "Disables DRBD Proxy between two nodes.",
+		Args:    pairArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceDefinitions.DisableProxy(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name_a"), c.Args.Str("node_name_b"), c.Opts()...))
-		}}
+			return c.Change(api.ResourceDefinitions.DisableProxy(ctx, c.Args.Str("resource_name"),
+				c.Args.Str("node_name_a"), c.Args.Str("node_name_b"), c.Opts()...))
+		},
+	}
 }
 
 func optionNames() []string {
@@ -54,7 +61,10 @@ func optionNames() []string {
 }
 
 func options() *cli.Command {
-	return &cli.Command{Name: "options", Aliases: []string{"opt"}, Short: "Sets proxy options; --unset-OPTION removes an option.",
+	return &cli.Command{
+		Name:    "options",
+		Aliases: []string{"opt"},
+		Short:   "Sets proxy options; --unset-OPTION removes an option.",
 		Args: func(s *args.Spec) {
 			for _, n := range optionNames() {
 				s.Opt("--"+n, "proxy option")
@@ -78,7 +88,8 @@ func options() *cli.Command {
 				}
 			}
 			return modify(ctx, c, m)
-		}}
+		},
+	}
 }
 
 func modify(ctx context.Context, c *cli.Call, m v1.DrbdProxyModify) error {
@@ -93,8 +104,9 @@ func compression() *cli.Command {
 	kinds := []struct {
 		name string
 		opts []string
-	}{{"none", nil}, {"zlib", []string{"level"}}, {"lz4", nil}, {"zstd", nil}, {"lzma", []string{"contexts", "depth", "dict-size",
-		"fallback-to-zlib", "lc", "level", "lp", "mf", "mode", "nice-len", "numa-threshold", "pb"}}}
+	}{{"none", nil}, {"zlib", []string{"level"}}, {"lz4", nil}, {"zstd", nil},
+		{"lzma", []string{"contexts", "depth", "dict-size",
+			"fallback-to-zlib", "lc", "level", "lp", "mf", "mode", "nice-len", "numa-threshold", "pb"}}}
 	cmd := &cli.Command{Name: "compression", Aliases: []string{"c"}, Short: "Sets the compression method of the proxy."}
 	for _, k := range kinds {
 		cmd.Sub = append(cmd.Sub, &cli.Command{Name: k.name, Short: "Sets the compression to " + k.name + ".",

@@ -11,8 +11,12 @@ import (
 
 // Command returns the encryption command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "encryption", Aliases: []string{"e"}, Short: "Manages the passphrase that protects the volumes' keys.",
-		Sub: []*cli.Command{enter(), create(), modify()}}
+	return &cli.Command{
+		Name:    "encryption",
+		Aliases: []string{"e"},
+		Short:   "Manages the passphrase that protects the volumes' keys.",
+		Sub:     []*cli.Command{enter(), create(), modify()},
+	}
 }
 
 func passphraseArg(s *args.Spec) {
@@ -21,7 +25,10 @@ func passphraseArg(s *args.Spec) {
 
 func enter() *cli.Command {
 	return &cli.Command{
-		Name: "enter-passphrase", Aliases: []string{"ep"}, Short: "Unlocks the keys after a controller restart.", Args: passphraseArg,
+		Name:    "enter-passphrase",
+		Aliases: []string{"ep"},
+		Short:   "Unlocks the keys after a controller restart.",
+		Args:    passphraseArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			secret, err := readPassphrase(c, "passphrase", "Passphrase: ", false)
 			if err != nil {
@@ -73,7 +80,10 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Encryption.Modify(ctx, v1.PassPhraseCreate{OldPassphrase: old, NewPassphrase: secret}, c.Opts()...))
+			return c.Change(api.Encryption.Modify(ctx, v1.PassPhraseCreate{
+				OldPassphrase: old,
+				NewPassphrase: secret,
+			}, c.Opts()...))
 		},
 	}
 }

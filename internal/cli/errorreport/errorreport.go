@@ -16,8 +16,12 @@ import (
 
 // Command returns the error-reports command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "error-reports", Aliases: []string{"err"}, Short: "Shows the error reports of the controller and the satellites.",
-		Sub: []*cli.Command{list(), show(), remove()}}
+	return &cli.Command{
+		Name:    "error-reports",
+		Aliases: []string{"err"},
+		Short:   "Shows the error reports of the controller and the satellites.",
+		Sub:     []*cli.Command{list(), show(), remove()},
+	}
 }
 
 func list() *cli.Command {
@@ -174,7 +178,9 @@ func show() *cli.Command {
 					continue
 				}
 				if client.IsNotFound(err) {
-					return cli.Exitf(cli.ExitNotFound, "Error report '%s' not found on controller; run 'error-reports list' to see the existing reports.", name)
+					return cli.Exitf(cli.ExitNotFound,
+						"Error report '%s' not found on controller; run 'error-reports list' to see the existing "+
+							"reports.", name)
 				}
 				if err != nil {
 					return err

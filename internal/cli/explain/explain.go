@@ -23,19 +23,22 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name: "explain", Short: "Explains the state of an object, or where a resource would be placed.",
 		Sub: []*cli.Command{placement(),
-			objectCommand("resource", "Explains why a resource is not in its desired state.", func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
-				return api.Explain.Resource(ctx, name)
-			}),
-			objectCommand("node", "Explains why a node is not in its desired state.", func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
-				return api.Explain.Node(ctx, name)
-			}),
+			objectCommand("resource", "Explains why a resource is not in its desired state.",
+				func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
+					return api.Explain.Resource(ctx, name)
+				}),
+			objectCommand("node", "Explains why a node is not in its desired state.",
+				func(ctx context.Context, api *client.Client, name string) (json.RawMessage, error) {
+					return api.Explain.Node(ctx, name)
+				}),
 		},
 	}
 }
 
 func placement() *cli.Command {
 	return &cli.Command{
-		Name: "placement", Short: "Explains where a group's next resource would be placed, and why other pools were rejected.",
+		Name:  "placement",
+		Short: "Explains where a group's next resource would be placed, and why other pools were rejected.",
 		Args: func(s *args.Spec) {
 			s.Opt("-g,--resource-group", "resource group").WithDefault("DfltRscGrp")
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
@@ -59,7 +62,9 @@ func placement() *cli.Command {
 	}
 }
 
-func objectCommand(kind, short string, get func(context.Context, *client.Client, string) (json.RawMessage, error)) *cli.Command {
+func objectCommand(
+	kind, short string, get func(context.Context, *client.Client, string) (json.RawMessage, error),
+) *cli.Command {
 	return &cli.Command{
 		Name: kind, Short: short,
 		Args: func(s *args.Spec) {

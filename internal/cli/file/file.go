@@ -16,15 +16,23 @@ import (
 
 // Command returns the file command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "file", Aliases: []string{"f"}, Short: "Manages external files, which are deployed with resources.",
+	return &cli.Command{
+		Name:    "file",
+		Aliases: []string{"f"},
+		Short:   "Manages external files, which are deployed with resources.",
 		Sub: []*cli.Command{list(), show(), modify(), remove(),
-			deploymentCommand("deploy", "dep", "Deploys a file to all nodes of a resource.", func(ctx context.Context, api *client.Client, res, file string, o ...client.Option) (*client.Reply, error) {
-				return api.ResourceDefinitions.DeployFile(ctx, res, file, o...)
-			}),
-			deploymentCommand("undeploy", "und", "Stops deploying a file with a resource.", func(ctx context.Context, api *client.Client, res, file string, o ...client.Option) (*client.Reply, error) {
-				return api.ResourceDefinitions.UndeployFile(ctx, res, file, o...)
-			}),
-		}}
+			deploymentCommand("deploy", "dep", "Deploys a file to all nodes of a resource.",
+				func(ctx context.Context, api *client.Client, res, file string,
+					o ...client.Option) (*client.Reply, error) {
+					return api.ResourceDefinitions.DeployFile(ctx, res, file, o...)
+				}),
+			deploymentCommand("undeploy", "und", "Stops deploying a file with a resource.",
+				func(ctx context.Context, api *client.Client, res, file string,
+					o ...client.Option) (*client.Reply, error) {
+					return api.ResourceDefinitions.UndeployFile(ctx, res, file, o...)
+				}),
+		},
+	}
 }
 
 func list() *cli.Command {
@@ -78,7 +86,10 @@ func show() *cli.Command {
 
 func modify() *cli.Command {
 	return &cli.Command{
-		Name: "modify", Aliases: []string{"m"}, Short: "Edits a file in an editor, or reads its content from standard input.", Args: fileNameArg,
+		Name:    "modify",
+		Aliases: []string{"m"},
+		Short:   "Edits a file in an editor, or reads its content from standard input.",
+		Args:    fileNameArg,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -122,7 +133,10 @@ func remove() *cli.Command {
 	}
 }
 
-func deploymentCommand(verb, alias, short string, send func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error)) *cli.Command {
+func deploymentCommand(
+	verb, alias, short string,
+	send func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error),
+) *cli.Command {
 	return &cli.Command{
 		Name: verb, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {

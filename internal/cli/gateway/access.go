@@ -16,12 +16,14 @@ func (p protocol) accessOptions(s *args.Spec) {
 	switch p.kind {
 	case client.GatewayISCSI:
 		s.Opt("-u,--username", "user name with which initiators log in")
-		s.Opt("-p,--password", "password with which initiators log in; prompted for if no value is given").Optional().Secret()
+		s.Opt("-p,--password", "password with which initiators log in; prompted for if no value is given").
+			Optional().Secret()
 		s.Opt("--allowed-initiators", "comma-separated initiators that may log in; empty allows all")
 		s.Opt("--implementation", "software that serves the target").Choose("iet", "tgt", "lio", "lio-t", "scst")
 	case client.GatewayNFS:
 		s.Opt("--allowed-ips", "comma-separated networks that may mount the export; empty allows all")
-		s.Opt("--implementation", "NFS server; a cluster with several NFS targets needs ganesha").Choose("kernel", "ganesha")
+		s.Opt("--implementation", "NFS server; a cluster with several NFS targets needs ganesha").
+			Choose("kernel", "ganesha")
 	}
 }
 
@@ -51,7 +53,8 @@ func (p protocol) targetFromArgs(c *cli.Call, addresses string) (t v1.GatewayTar
 
 func (p protocol) modify() *cli.Command {
 	return &cli.Command{
-		Name: "modify", Short: "Changes the addresses or access rules of a target. Clients pause briefly, as in a failover.",
+		Name:  "modify",
+		Short: "Changes the addresses or access rules of a target. Clients pause briefly, as in a failover.",
 		Args: func(s *args.Spec) {
 			s.Opt("--service-ips", addressHelp)
 			p.accessOptions(s)

@@ -60,7 +60,8 @@ func (p protocol) runCreate(ctx context.Context, c *cli.Call) error {
 func (p protocol) volumes(c *cli.Call) ([]v1.GatewayVolume, error) {
 	sizes, paths := c.Args.List("size"), splitList(c.Args.Str("export-path"))
 	if p.kind == client.GatewayNFS && len(paths) != len(sizes) {
-		return nil, cli.Usagef("Error: --export-path has %d paths for %d volumes; specify one path per volume, separated by commas", len(paths), len(sizes))
+		return nil, cli.Usagef("Error: --export-path has %d paths for %d volumes; specify one path per volume, "+
+			"separated by commas", len(paths), len(sizes))
 	}
 	var out []v1.GatewayVolume
 	for i, text := range sizes {

@@ -19,16 +19,23 @@ import (
 
 // Command returns the gateway command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "gateway", Short: "Manages targets for clients outside the cluster: iSCSI, NFS and NVMe/TCP.", Sub: Protocols()}
+	return &cli.Command{
+		Name:  "gateway",
+		Short: "Manages targets for clients outside the cluster: iSCSI, NFS and NVMe/TCP.",
+		Sub:   Protocols(),
+	}
 }
 
 // Protocols returns the top-level commands of linstor-gateway.
 func Protocols() []*cli.Command {
 	out := []*cli.Command{checkHealth()}
 	for _, p := range protocols {
-		sub := []*cli.Command{p.list(), p.create(), p.remove(), p.actionCommand("start", "Starts stopped targets.", (*client.GatewayService).Start),
-			p.actionCommand("stop", "Stops targets and keeps their data.", (*client.GatewayService).Stop), p.putVolume(), p.deleteVolume(), p.modify(), p.upgrade(),
-			p.actionCommand("revert", "Returns targets to LINSTOR Gateway by converting them to external files.", (*client.GatewayService).Revert)}
+		sub := []*cli.Command{p.list(), p.create(), p.remove(),
+			p.actionCommand("start", "Starts stopped targets.", (*client.GatewayService).Start),
+			p.actionCommand("stop", "Stops targets and keeps their data.", (*client.GatewayService).Stop),
+			p.putVolume(), p.deleteVolume(), p.modify(), p.upgrade(),
+			p.actionCommand("revert", "Returns targets to LINSTOR Gateway by converting them to external files.",
+				(*client.GatewayService).Revert)}
 		out = append(out, &cli.Command{Name: p.name, Short: p.short, Sub: sub})
 	}
 	return out
@@ -43,9 +50,30 @@ type protocol struct {
 }
 
 var protocols = []protocol{
-	{name: "iscsi", short: "Manages iSCSI targets.", kind: client.GatewayISCSI, id: "iqn", idHeading: "IQN", volumeHeading: "LUN"},
-	{name: "nfs", short: "Manages NFS exports.", kind: client.GatewayNFS, id: "name", idHeading: "Resource", volumeHeading: "NFS export"},
-	{name: "nvme", short: "Manages NVMe/TCP targets.", kind: client.GatewayNVMe, id: "nqn", idHeading: "NQN", volumeHeading: "Namespace"},
+	{
+		name:          "iscsi",
+		short:         "Manages iSCSI targets.",
+		kind:          client.GatewayISCSI,
+		id:            "iqn",
+		idHeading:     "IQN",
+		volumeHeading: "LUN",
+	},
+	{
+		name:          "nfs",
+		short:         "Manages NFS exports.",
+		kind:          client.GatewayNFS,
+		id:            "name",
+		idHeading:     "Resource",
+		volumeHeading: "NFS export",
+	},
+	{
+		name:          "nvme",
+		short:         "Manages NVMe/TCP targets.",
+		kind:          client.GatewayNVMe,
+		id:            "nqn",
+		idHeading:     "NQN",
+		volumeHeading: "Namespace",
+	},
 }
 
 func idOf(t v1.GatewayTarget) string { return t.IQN + t.Name + t.NQN }
@@ -63,7 +91,10 @@ func (p protocol) volumeCell(t v1.GatewayTarget, v v1.GatewayVolume) string {
 
 func (p protocol) list() *cli.Command {
 	return &cli.Command{
-		Name: "list", Aliases: []string{"l"}, Short: "Prints the targets and the nodes that serve them.", Args: cli.Pastable,
+		Name:    "list",
+		Aliases: []string{"l"},
+		Short:   "Prints the targets and the nodes that serve them.",
+		Args:    cli.Pastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) ([]v1.GatewayTarget, error) {
 				return api.Gateway.List(ctx, p.kind, o...)
@@ -87,7 +118,8 @@ func (p protocol) show(c *cli.Call, list []v1.GatewayTarget) error {
 				continue // volume 0 holds the services' private state
 			}
 			t.Row(table.Text(idOf(g)), table.Text(strings.Join(addresses, ", ")), colored(g.Status.Service, "Started"),
-				table.Text(p.volumeCell(g, v)), colored(stateOf(g.Status, v.Number), "OK"), table.Text(g.Status.Primary))
+				table.Text(p.volumeCell(g, v)), colored(stateOf(g.Status, v.Number), "OK"),
+				table.Text(g.Status.Primary))
 		}
 	}
 	if err := t.Render(c.Env.Out); err != nil {
@@ -138,7 +170,8 @@ func checkHealth() *cli.Command {
 	return &cli.Command{
 		Name: "check-health", Short: "Checks whether all targets can be served, and prints any problems.",
 		Args: func(s *args.Spec) {
-			s.Opt("-m,--mode", "the mode agent also checks the binaries and kernel modules of all nodes").Choose("agent", "server", "client").WithDefault("agent")
+			s.Opt("-m,--mode", "the mode agent also checks the binaries and kernel modules of all nodes").
+				Choose("agent", "server", "client").WithDefault("agent")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
@@ -190,7 +223,10 @@ func checkNodes(ctx context.Context, c *cli.Call, api *client.Client) (int, erro
 }
 
 // each applies a change to each target named on the command line.
-func (p protocol) each(ctx context.Context, c *cli.Call, done string, change func(*client.GatewayService, string, ...client.Option) (*client.Reply, error)) error {
+func (p protocol) each(
+	ctx context.Context, c *cli.Call, done string,
+	change func(*client.GatewayService, string, ...client.Option) (*client.Reply, error),
+) error {
 	api, err := c.API()
 	if err != nil {
 		return err
@@ -200,8 +236,11 @@ func (p protocol) each(ctx context.Context, c *cli.Call, done string, change fun
 		return err
 	}
 	for _, id := range c.Args.List(p.id) {
-		if !c.Globals.Curl && !slices.ContainsFunc(known, func(t v1.GatewayTarget) bool { return strings.EqualFold(idOf(t), id) }) {
-			return cli.Exitf(cli.ExitUnknown, "Error: there is no %s target '%s'; run 'gateway %s list' to see the targets", p.name, id, p.name)
+		if !c.Globals.Curl && !slices.ContainsFunc(known, func(t v1.GatewayTarget) bool {
+			return strings.EqualFold(idOf(t), id)
+		}) {
+			return cli.Exitf(cli.ExitUnknown,
+				"Error: there is no %s target '%s'; run 'gateway %s list' to see the targets", p.name, id, p.name)
 		}
 		r, err := change(api.Gateway, id, append(c.Opts(), timeoutOptions(c)...)...)
 		if err := p.showResult(c, r, err, id, done); err != nil {
@@ -252,16 +291,18 @@ func (p protocol) remove() *cli.Command {
 			p.targetArgs(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return p.each(ctx, c, "deleted", func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
-				mustConfirm := !c.Args.Bool("force") && !c.Globals.Curl && !c.Globals.DryRun
-				if mustConfirm && !confirmDelete(c, id) {
-					return nil, cli.Exitf(cli.ExitUnknown, "Error: target '%s' was not deleted; answer y, or use --force", id)
-				}
-				if c.Args.Bool("disconnect") {
-					o = append(o, client.Query("force", "true"))
-				}
-				return g.Delete(ctx, p.kind, id, o...)
-			})
+			return p.each(ctx, c, "deleted",
+				func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
+					mustConfirm := !c.Args.Bool("force") && !c.Globals.Curl && !c.Globals.DryRun
+					if mustConfirm && !confirmDelete(c, id) {
+						return nil, cli.Exitf(cli.ExitUnknown,
+							"Error: target '%s' was not deleted; answer y, or use --force", id)
+					}
+					if c.Args.Bool("disconnect") {
+						o = append(o, client.Query("force", "true"))
+					}
+					return g.Delete(ctx, p.kind, id, o...)
+				})
 		},
 	}
 }
@@ -274,18 +315,31 @@ func confirmDelete(c *cli.Call, id string) bool {
 	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes")
 }
 
-type targetAction func(*client.GatewayService, context.Context, client.GatewayProtocol, string, ...client.Option) (*client.Reply, error)
+type targetAction func(*client.GatewayService, context.Context, client.GatewayProtocol, string,
+	...client.Option) (*client.Reply, error)
 
 func (p protocol) actionCommand(name, short string, f targetAction) *cli.Command {
-	return &cli.Command{Name: name, Short: short, Args: p.targetArgs, Run: func(ctx context.Context, c *cli.Call) error {
-		return p.each(ctx, c, map[string]string{"start": "started", "stop": "stopped", "upgrade": "adopted", "revert": "reverted"}[name], func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
-			return f(g, ctx, p.kind, id, o...)
-		})
-	}}
+	return &cli.Command{
+		Name:  name,
+		Short: short,
+		Args:  p.targetArgs,
+		Run: func(ctx context.Context, c *cli.Call) error {
+			return p.each(ctx, c, map[string]string{
+				"start":   "started",
+				"stop":    "stopped",
+				"upgrade": "adopted",
+				"revert":  "reverted",
+			}[name], func(g *client.GatewayService, id string, o ...client.Option) (*client.Reply, error) {
+				return f(g, ctx, p.kind, id, o...)
+			})
+		},
+	}
 }
 
 func (p protocol) upgrade() *cli.Command {
-	cmd := p.actionCommand("upgrade", "Adopts targets from LINSTOR Gateway, and keeps the identities that their clients know.", (*client.GatewayService).Upgrade)
+	cmd := p.actionCommand("upgrade",
+		"Adopts targets from LINSTOR Gateway, and keeps the identities that their clients know.",
+		(*client.GatewayService).Upgrade)
 	cmd.Args = func(s *args.Spec) {
 		s.Flag("-y,--yes", "accepted for compatibility; the command never asks for confirmation")
 		p.targetArgs(s)

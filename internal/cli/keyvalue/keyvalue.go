@@ -12,8 +12,12 @@ import (
 
 // Command returns the key-value-store command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "key-value-store", Aliases: []string{"kv"}, Short: "Stores small amounts of data for other applications.",
-		Sub: []*cli.Command{list(), show(), modify()}}
+	return &cli.Command{
+		Name:    "key-value-store",
+		Aliases: []string{"kv"},
+		Short:   "Stores small amounts of data for other applications.",
+		Sub:     []*cli.Command{list(), show(), modify()},
+	}
 }
 
 func list() *cli.Command {

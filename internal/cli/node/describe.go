@@ -15,9 +15,11 @@ import (
 
 func describe() *cli.Command {
 	return &cli.Command{
-		Name: "describe", Aliases: []string{"dsc"}, Short: "Prints nodes with their storage pools, resources and volumes as a tree.",
-		Args: func(s *args.Spec) { s.Pos("name", "name of the node (default: all nodes)").Optional() },
-		Run:  runDescribe,
+		Name:    "describe",
+		Aliases: []string{"dsc"},
+		Short:   "Prints nodes with their storage pools, resources and volumes as a tree.",
+		Args:    func(s *args.Spec) { s.Pos("name", "name of the node (default: all nodes)").Optional() },
+		Run:     runDescribe,
 	}
 }
 
@@ -68,7 +70,8 @@ func describeNode(n v1.Node, pools []v1.StoragePool, resources []v1.ResourceWith
 	byPool := map[string]*tree{}
 	for _, p := range pools {
 		if cli.SameName(p.NodeName, n.Name) {
-			byPool[strings.ToLower(p.StoragePoolName)] = root.add(newTree(p.StoragePoolName, "storage pool", table.Pink))
+			byPool[strings.ToLower(p.StoragePoolName)] = root.add(newTree(p.StoragePoolName, "storage pool",
+				table.Pink))
 		}
 	}
 	diskless := newTree("diskless resource", "resources may reside on other nodes", table.Pink)
@@ -103,6 +106,7 @@ func describeResource(r v1.ResourceWithVolumes, byPool map[string]*tree, diskles
 		if v.AllocatedSizeKiB != nil {
 			size = *v.AllocatedSizeKiB
 		}
-		resourceTrees[pool].add(newTree(fmt.Sprintf("volume%d", v.VolumeNumber), text+", size: "+cli.FormatSize(size), table.Green))
+		resourceTrees[pool].add(newTree(fmt.Sprintf("volume%d", v.VolumeNumber), text+", size: "+cli.FormatSize(size),
+			table.Green))
 	}
 }

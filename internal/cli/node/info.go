@@ -77,12 +77,18 @@ func showInfo(c *cli.Call, nodes []v1.Node) error {
 		return err
 	}
 	c.Printf("\n")
-	if err := infoTable(c, shown, layerColumns(), func(n v1.Node) []string { return toStrings(n.ResourceLayers) }); err != nil {
+	if err := infoTable(c, shown, layerColumns(), func(n v1.Node) []string {
+		return toStrings(n.ResourceLayers)
+	}); err != nil {
 		return err
 	}
 	if c.Args.Bool("full") {
-		showUnsupported(c, "Unsupported storage providers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedProviders })
-		showUnsupported(c, "Unsupported resource layers", shown, func(n v1.Node) map[string][]string { return n.UnsupportedLayers })
+		showUnsupported(c, "Unsupported storage providers", shown, func(n v1.Node) map[string][]string {
+			return n.UnsupportedProviders
+		})
+		showUnsupported(c, "Unsupported resource layers", shown, func(n v1.Node) map[string][]string {
+			return n.UnsupportedLayers
+		})
 	}
 	return showIdentities(c, shown)
 }

@@ -19,7 +19,8 @@ func interfaces() *cli.Command {
 
 func connectionArgs(s *args.Spec) {
 	s.Opt("-p,--port", "port of the satellite").Range(1, 65535)
-	s.Opt("--communication-type", "whether the connection is encrypted (default: plain)").Choose("plain", "ssl").IgnoreCase()
+	s.Opt("--communication-type", "whether the connection is encrypted (default: plain)").Choose("plain", "ssl").
+		IgnoreCase()
 	s.Flag("--active", "use this interface for the satellite connection")
 	s.Pos("node_name", "name of the node")
 }
@@ -76,7 +77,8 @@ func modifyInterface() *cli.Command {
 				return err
 			}
 			name := c.Args.Str("interface_name")
-			return c.Change(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name, interfaceFromArgs(c, name, c.Args.Str("ip")), c.Opts()...))
+			return c.Change(api.Nodes.ModifyInterface(ctx, c.Args.Str("node_name"), name,
+				interfaceFromArgs(c, name, c.Args.Str("ip")), c.Opts()...))
 		},
 	}
 }
@@ -129,7 +131,8 @@ func showInterfaces(c *cli.Call, nodes []v1.Node) error {
 		if i.SatellitePort != nil {
 			port = cli.IntList([]v1.FlexInt{*i.SatellitePort}, "")
 		}
-		t.Row(table.Colored(marker, table.Lime), table.Text(i.Name), table.Text(i.Address), table.Text(port), table.Text(i.SatelliteEncryptionType))
+		t.Row(table.Colored(marker, table.Lime), table.Text(i.Name), table.Text(i.Address), table.Text(port),
+			table.Text(i.SatelliteEncryptionType))
 	}
 	return t.Render(c.Env.Out)
 }

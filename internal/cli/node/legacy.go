@@ -45,9 +45,19 @@ func legacyStatus(status string) int {
 func legacy(nodes []v1.Node) any {
 	out := []legacyNode{}
 	for _, n := range nodes {
-		l := legacyNode{Name: n.Name, Type: n.Type, UUID: n.UUID, ConnectionStatus: legacyStatus(n.ConnectionStatus),
-			Props: cli.LegacyProps(n.Props), Flags: n.Flags,
-			Providers: n.StorageProviders, Layers: n.ResourceLayers, NoProviders: n.UnsupportedProviders, NoLayers: n.UnsupportedLayers, Eviction: n.EvictionTimestamp}
+		l := legacyNode{
+			Name:             n.Name,
+			Type:             n.Type,
+			UUID:             n.UUID,
+			ConnectionStatus: legacyStatus(n.ConnectionStatus),
+			Props:            cli.LegacyProps(n.Props),
+			Flags:            n.Flags,
+			Providers:        n.StorageProviders,
+			Layers:           n.ResourceLayers,
+			NoProviders:      n.UnsupportedProviders,
+			NoLayers:         n.UnsupportedLayers,
+			Eviction:         n.EvictionTimestamp,
+		}
 		for _, i := range n.NetInterfaces {
 			li := legacyInterface{Name: i.Name, Address: i.Address, StltPort: i.SatellitePort}
 			if i.SatelliteEncryptionType != "" {

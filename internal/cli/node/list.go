@@ -15,7 +15,13 @@ import (
 )
 
 func list() *cli.Command {
-	return &cli.Command{Name: "list", Aliases: []string{"l"}, Short: "Prints the nodes of the cluster.", Args: ListArgs, Run: List}
+	return &cli.Command{
+		Name:    "list",
+		Aliases: []string{"l"},
+		Short:   "Prints the nodes of the cluster.",
+		Args:    ListArgs,
+		Run:     List,
+	}
 }
 
 // ListArgs declares the options of List.
@@ -32,7 +38,8 @@ func ListArgs(s *args.Spec) {
 // List prints the nodes. The watch command also uses it.
 func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.Node, error) {
-		return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...), client.Filter("props", c.Args.List("props")...))...)
+		return api.Nodes.List(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
+			client.Filter("props", c.Args.List("props")...))...)
 	}, legacy, func(nodes []v1.Node) error { return show(c, nodes) })
 }
 
@@ -60,13 +67,18 @@ func show(c *cli.Call, nodes []v1.Node) error {
 		return err
 	}
 	if len(unauthenticated) > 0 {
-		c.Printf("%s The connection to %s does not use TLS: anyone who can reach the satellite's port controls the node's disks.\nUpgrade the satellite, or remove netcom.plain from its configuration.\n", c.Paint("WARNING:", table.Yellow), strings.Join(unauthenticated, ", "))
+		c.Printf("%s The connection to %s does not use TLS: anyone who can reach the satellite's port controls the "+
+			"node's disks.\nUpgrade the satellite, or remove netcom.plain from its configuration.\n",
+			c.Paint("WARNING:", table.Yellow), strings.Join(unauthenticated, ", "))
 	}
 	if slices.ContainsFunc(nodes, func(n v1.Node) bool { return n.OpenAPI }) {
-		c.Printf("%s The controller does not require authentication: anyone who can reach its API can read, change and delete everything.\nRun '%s status' to see how to enable authentication.\n", c.Paint("WARNING:", table.Yellow), c.Prog())
+		c.Printf("%s The controller does not require authentication: anyone who can reach its API can read, "+
+			"change and delete everything.\nRun '%s status' to see how to enable authentication.\n",
+			c.Paint("WARNING:", table.Yellow), c.Prog())
 	}
 	if evicting {
-		c.Printf("The DrbdOptions/AutoEvict* properties of the controller or of a node control whether and when an offline node is evicted\n('%[1]s controller set-property', '%[1]s node set-property').\n", c.Prog())
+		c.Printf("The DrbdOptions/AutoEvict* properties of the controller or of a node control whether and when an "+
+			"offline node is evicted\n('%[1]s controller set-property', '%[1]s node set-property').\n", c.Prog())
 	}
 	return nil
 }

@@ -13,7 +13,8 @@ func adopt() *cli.Command {
 	return &cli.Command{
 		Name: "adopt", Short: "Accepts a new host as a node, after the original host was replaced or reinstalled.",
 		Args: func(s *args.Spec) {
-			s.Flag("--force", "proceed even if the node has volumes; the host at its address receives their full configuration")
+			s.Flag("--force", "proceed even if the node has volumes; the host at its address receives their full "+
+				"configuration")
 			s.Pos("node_name", "name of the node")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
@@ -21,7 +22,8 @@ func adopt() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Adopt(ctx, c.Args.Str("node_name"), v1.NodeAdopt{Force: c.Args.Bool("force")}, c.Opts()...))
+			return c.Change(api.Nodes.Adopt(ctx, c.Args.Str("node_name"), v1.NodeAdopt{Force: c.Args.Bool("force")},
+				c.Opts()...))
 		},
 	}
 }

@@ -31,9 +31,12 @@ func create() *cli.Command {
 	return &cli.Command{
 		Name: "create", Aliases: []string{"c"}, Short: "Registers a node.",
 		Args: func(s *args.Spec) {
-			s.Opt("-p,--port", "port (default: 3366 for a plain satellite, 3367 with ssl, 3370 for a plain controller, 3371 with ssl)").Range(1, 65535)
+			s.Opt("-p,--port",
+				"port (default: 3366 for a plain satellite, 3367 with ssl, 3370 for a plain controller, "+
+					"3371 with ssl)").Range(1, 65535)
 			s.Opt("--node-type", "type of the node").Choose(nodeTypes()...).IgnoreCase().WithDefault("satellite")
-			s.Opt("--communication-type", "whether the connection is encrypted").Choose("plain", "ssl").IgnoreCase().WithDefault("plain")
+			s.Opt("--communication-type", "whether the connection is encrypted").Choose("plain", "ssl").IgnoreCase().
+				WithDefault("plain")
 			s.Opt("--interface-type", "kind of interface").Choose("ip").IgnoreCase().WithDefault("ip")
 			s.Opt("--interface-name", "name of the first network interface").WithDefault("default")
 			s.Pos("name", "the node's host name")
@@ -44,7 +47,9 @@ func create() *cli.Command {
 			if ip == "" {
 				found, err := c.Env.LookupHost(c.Args.Str("name"))
 				if err != nil || len(found) == 0 {
-					return cli.Exitf(cli.ExitArgs, "Error: Unable to resolve the address of node '%s': %v; specify it as the second argument", c.Args.Str("name"), err)
+					return cli.Exitf(cli.ExitArgs,
+						"Error: Unable to resolve the address of node '%s': %v; specify it as the second argument",
+						c.Args.Str("name"), err)
 				}
 				ip = found[0]
 			}
@@ -58,9 +63,17 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Create(ctx, v1.Node{Name: c.Args.Str("name"), Type: kind, NetInterfaces: []v1.NetInterface{{
-				Name: c.Args.Str("interface-name"), Address: ip, SatellitePort: &port, SatelliteEncryptionType: comm, IsActive: &active,
-			}}}, c.Opts()...))
+			return c.Change(api.Nodes.Create(ctx, v1.Node{
+				Name: c.Args.Str("name"),
+				Type: kind,
+				NetInterfaces: []v1.NetInterface{{
+					Name:                    c.Args.Str("interface-name"),
+					Address:                 ip,
+					SatellitePort:           &port,
+					SatelliteEncryptionType: comm,
+					IsActive:                &active,
+				}},
+			}, c.Opts()...))
 		},
 	}
 }
@@ -78,7 +91,9 @@ func defaultPort(kind, comm string) v1.FlexInt {
 
 func createSpdk() *cli.Command {
 	return &cli.Command{
-		Name: "create-remote-spdk-target", Aliases: []string{"crspdkt"}, Short: "Registers a remote SPDK target as a node.",
+		Name:    "create-remote-spdk-target",
+		Aliases: []string{"crspdkt"},
+		Short:   "Registers a remote SPDK target as a node.",
 		Args: func(s *args.Spec) {
 			s.Opt("--api-port", "port of the target's API").Range(1, 65535)
 			s.Opt("--api-user", "user of the target's API")
@@ -109,8 +124,16 @@ func createSpdk() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Create(ctx, v1.Node{Name: c.Args.Str("node_name"), Type: "Remote_Spdk", Props: props,
-				NetInterfaces: []v1.NetInterface{{Name: "default", Address: "127.0.0.1", SatellitePort: &port, SatelliteEncryptionType: "Plain"}},
+			return c.Change(api.Nodes.Create(ctx, v1.Node{
+				Name:  c.Args.Str("node_name"),
+				Type:  "Remote_Spdk",
+				Props: props,
+				NetInterfaces: []v1.NetInterface{{
+					Name:                    "default",
+					Address:                 "127.0.0.1",
+					SatellitePort:           &port,
+					SatelliteEncryptionType: "Plain",
+				}},
 			}, c.Opts()...))
 		},
 	}
@@ -128,7 +151,10 @@ func createEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.CreateEbs(ctx, v1.NodeCreateEbs{Name: c.Args.Str("node_name"), EbsRemoteName: c.Args.Str("ebs_remote_name")}, c.Opts()...))
+			return c.Change(api.Nodes.CreateEbs(ctx, v1.NodeCreateEbs{
+				Name:          c.Args.Str("node_name"),
+				EbsRemoteName: c.Args.Str("ebs_remote_name"),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -145,7 +171,8 @@ func modify() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.Modify(ctx, c.Args.Str("node_name"), v1.NodeModify{NodeType: c.Args.Str("node-type")}, c.Opts()...))
+			return c.Change(api.Nodes.Modify(ctx, c.Args.Str("node_name"),
+				v1.NodeModify{NodeType: c.Args.Str("node-type")}, c.Opts()...))
 		},
 	}
 }
@@ -252,7 +279,8 @@ func setLogLevel() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Nodes.SetConfig(ctx, c.Args.Str("node_name"), v1.SatelliteConfig{Log: log}, c.Opts()...))
+			return c.Change(api.Nodes.SetConfig(ctx, c.Args.Str("node_name"), v1.SatelliteConfig{Log: log},
+				c.Opts()...))
 		},
 	}
 }
@@ -260,7 +288,10 @@ func setLogLevel() *cli.Command {
 func setProperty() *cli.Command {
 	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return api.Nodes.Modify(ctx, c.Args.Str("node_name"), v1.NodeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+			return api.Nodes.Modify(ctx, c.Args.Str("node_name"), v1.NodeModify{
+				OverrideProps: p.Override,
+				DeleteProps:   p.Delete,
+			}, c.Opts()...)
 		})
 }
 

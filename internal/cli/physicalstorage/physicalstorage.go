@@ -18,8 +18,12 @@ import (
 
 // Command returns the physical-storage command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "physical-storage", Aliases: []string{"ps"}, Short: "Lists unused devices and creates pools from them.",
-		Sub: []*cli.Command{list(), createPool()}}
+	return &cli.Command{
+		Name:    "physical-storage",
+		Aliases: []string{"ps"},
+		Short:   "Lists unused devices and creates pools from them.",
+		Sub:     []*cli.Command{list(), createPool()},
+	}
 }
 
 func list() *cli.Command {
@@ -27,19 +31,20 @@ func list() *cli.Command {
 		Name: "list", Aliases: []string{"l"}, Short: "Prints the unused devices of all nodes.",
 		Args: cli.Pastable,
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.PhysicalStorage, error) {
-				return api.PhysicalStorage.List(ctx, o...)
-			}, nil, func(list []v1.PhysicalStorage) error {
-				t := c.Table().Columns("Size", "Rotational", "Nodes")
-				for _, p := range list {
-					rotational := "False"
-					if p.Rotational {
-						rotational = "True"
+			return cli.Fetch(c, cli.Wrapped,
+				func(api *client.Client, o ...client.Option) ([]v1.PhysicalStorage, error) {
+					return api.PhysicalStorage.List(ctx, o...)
+				}, nil, func(list []v1.PhysicalStorage) error {
+					t := c.Table().Columns("Size", "Rotational", "Nodes")
+					for _, p := range list {
+						rotational := "False"
+						if p.Rotational {
+							rotational = "True"
+						}
+						t.Strings(fmt.Sprint(p.Size), rotational, nodesText(p.Nodes))
 					}
-					t.Strings(fmt.Sprint(p.Size), rotational, nodesText(p.Nodes))
-				}
-				return t.Render(c.Env.Out)
-			})
+					return t.Render(c.Env.Out)
+				})
 		},
 	}
 }
@@ -68,7 +73,9 @@ func nodesText(nodes map[string][]v1.PhysicalStorageDevice) string {
 
 func createPool() *cli.Command {
 	return &cli.Command{
-		Name: "create-device-pool", Aliases: []string{"cdp"}, Short: "Creates a volume group or zpool from devices, and optionally a storage pool on it.",
+		Name:    "create-device-pool",
+		Aliases: []string{"cdp"},
+		Short:   "Creates a volume group or zpool from devices, and optionally a storage pool on it.",
 		Args: func(s *args.Spec) {
 			s.Opt("--pool-name", "name of the volume group or zpool").Require()
 			s.Flag("--vdo-enable", "compress and deduplicate with VDO")
@@ -109,12 +116,20 @@ func providerNames() []string {
 
 func request(c *cli.Call) (v1.PhysicalStorageCreate, error) {
 	req := v1.PhysicalStorageCreate{
-		ProviderKind: capability.Named(c.Args.Str("provider_kind")).Kind, DevicePaths: c.Args.List("device_paths"), PoolName: c.Args.Str("pool-name"),
-		VDOEnable: c.Args.Bool("vdo-enable"), Sed: c.Args.Bool("sed"),
-		PVCreateArguments: c.Args.List("pv-create-arguments"), VGCreateArguments: c.Args.List("vg-create-arguments"),
-		LVCreateArguments: c.Args.List("lv-create-arguments"), ZpoolCreateArguments: c.Args.List("zpool-create-arguments"),
+		ProviderKind:         capability.Named(c.Args.Str("provider_kind")).Kind,
+		DevicePaths:          c.Args.List("device_paths"),
+		PoolName:             c.Args.Str("pool-name"),
+		VDOEnable:            c.Args.Bool("vdo-enable"),
+		Sed:                  c.Args.Bool("sed"),
+		PVCreateArguments:    c.Args.List("pv-create-arguments"),
+		VGCreateArguments:    c.Args.List("vg-create-arguments"),
+		LVCreateArguments:    c.Args.List("lv-create-arguments"),
+		ZpoolCreateArguments: c.Args.List("zpool-create-arguments"),
 	}
-	for dest, dst := range map[string]*int64{"vdo-logical-size": &req.VDOLogicalSizeKiB, "vdo-slab-size": &req.VDOSlabSizeKiB} {
+	for dest, dst := range map[string]*int64{
+		"vdo-logical-size": &req.VDOLogicalSizeKiB,
+		"vdo-slab-size":    &req.VDOSlabSizeKiB,
+	} {
 		if text := c.Args.Str(dest); text != "" {
 			size, err := cli.ParseSize(text, "KiB")
 			if err != nil {

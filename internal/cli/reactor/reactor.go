@@ -15,21 +15,27 @@ import (
 
 // Command returns the reactor command.
 func Command() *cli.Command {
-	return &cli.Command{Name: "reactor", Short: "Shows and moves highly available services, on this host or, with --nodes, through the controller.",
+	return &cli.Command{
+		Name:  "reactor",
+		Short: "Shows and moves highly available services, on this host or, with --nodes, through the controller.",
 		Verbatim: func(ctx context.Context, env *cli.Env, words []string) error {
 			return env.Satellite(ctx, append([]string{"reactor"}, words...))
 		},
 		Remote: func(words []string) bool {
-			return slices.ContainsFunc(words, func(w string) bool { return w == "--nodes" || strings.HasPrefix(w, "--nodes=") })
+			return slices.ContainsFunc(words, func(w string) bool {
+				return w == "--nodes" || strings.HasPrefix(w, "--nodes=")
+			})
 		},
 		Args: func(s *args.Spec) {
 			s.Opt("--nodes", "nodes to run the command on, separated by commas")
 			s.Flag("--now", "with disable: stop the services too")
 			s.Flag("--json", "print the nodes' responses as JSON")
-			s.Pos("command", "command to run; 'reactor help' lists the additional commands for this host").Choose("status", "evict", "enable", "disable", "restart")
+			s.Pos("command", "command to run; 'reactor help' lists the additional commands for this host").
+				Choose("status", "evict", "enable", "disable", "restart")
 			s.Pos("config", "name of a file in /etc/drbd-reactor.d").Optional()
 		},
-		Run: runRemote}
+		Run: runRemote,
+	}
 }
 
 func runRemote(ctx context.Context, c *cli.Call) error {
@@ -46,7 +52,11 @@ func runRemote(ctx context.Context, c *cli.Call) error {
 	if verb == "status" || verb == "evict" {
 		responses, err = api.Nodes.Reactor(ctx, verb, v1.ReactorExecRequest{Nodes: nodes, Resource: config, Wait: true})
 	} else {
-		responses, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{Nodes: nodes, Config: config, Now: c.Args.Bool("now")})
+		responses, err = api.Nodes.ReactorPlugin(ctx, verb, v1.ReactorPluginRequest{
+			Nodes:  nodes,
+			Config: config,
+			Now:    c.Args.Bool("now"),
+		})
 	}
 	if err != nil {
 		return err

@@ -10,12 +10,14 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/cli/args"
 )
 
-const intro = "The client is called `holdfast`, and is also available as `linstor`. Commands and long options can be abbreviated to any unique prefix. `--dry-run` shows what a command would do."
+const intro = "The client is called `holdfast`, and is also available as `linstor`. " +
+	"Commands and long options can be abbreviated to any unique prefix. `--dry-run` shows what a command would do."
 
 // Markdown returns the reference as a Markdown document.
 func Markdown(list []*cli.Command) string {
 	var b strings.Builder
-	b.WriteString("# Commands\n\nGenerated from the command definitions; do not edit. " + intro + "\n\n## Global options\n\n")
+	b.WriteString("# Commands\n\nGenerated from the command definitions; do not edit. " + intro +
+		"\n\n## Global options\n\n")
 	writeTable(&b, cli.GlobalOptions())
 	for _, d := range cli.Describe(list) {
 		level := min(len(d.Path)+1, 3)
@@ -57,7 +59,8 @@ func visibleArgs(list []*args.Arg) (out []*args.Arg) {
 func writeTable(b *strings.Builder, list []*args.Arg) {
 	b.WriteString("| argument | description |\n|-|-|\n")
 	for _, a := range list {
-		fmt.Fprintf(b, "| `%s` | %s |\n", strings.ReplaceAll(name(a), "|", `\|`), escapeCell(a.Help+choicesAndDefault(a)))
+		fmt.Fprintf(b, "| `%s` | %s |\n",
+			strings.ReplaceAll(name(a), "|", `\|`), escapeCell(a.Help+choicesAndDefault(a)))
 	}
 }
 
@@ -119,8 +122,11 @@ func synopsis(s *args.Spec) string {
 // Man returns the reference as a man page.
 func Man(list []*cli.Command) string {
 	var b strings.Builder
-	b.WriteString(".\\\" Generated from the command definitions; do not edit.\n.TH HOLDFAST 1 \"\" \"Holdfast\" \"User Commands\"\n.SH NAME\nholdfast, linstor \\- manage a cluster's storage\n" +
-		".SH SYNOPSIS\n.B holdfast\n[global options] COMMAND ...\n.SH DESCRIPTION\n" + roff(strings.ReplaceAll(intro, "`", "")) + "\n.SH OPTIONS\n")
+	b.WriteString(".\\\" Generated from the command definitions; do not edit.\n" +
+		".TH HOLDFAST 1 \"\" \"Holdfast\" \"User Commands\"\n.SH NAME\nholdfast, " +
+		"linstor \\- manage a cluster's storage\n" +
+		".SH SYNOPSIS\n.B holdfast\n[global options] COMMAND ...\n.SH DESCRIPTION\n" +
+		roff(strings.ReplaceAll(intro, "`", "")) + "\n.SH OPTIONS\n")
 	writeItems(&b, cli.GlobalOptions())
 	b.WriteString(".SH COMMANDS\n")
 	for _, d := range cli.Describe(list) {
@@ -145,7 +151,8 @@ func Man(list []*cli.Command) string {
 			b.WriteString(".RE\n")
 		}
 	}
-	b.WriteString(".SH ENVIRONMENT\n.TP\n.B LS_CONTROLLERS\ncontrollers to use, separated by commas\n.TP\n.B LS_BEARER_TOKEN_FILE\nfile that contains the API token\n")
+	b.WriteString(".SH ENVIRONMENT\n.TP\n.B LS_CONTROLLERS\ncontrollers to use, separated by commas\n.TP\n" +
+		".B LS_BEARER_TOKEN_FILE\nfile that contains the API token\n")
 	return b.String()
 }
 

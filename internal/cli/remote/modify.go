@@ -34,8 +34,16 @@ func modifyS3() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyS3(ctx, c.Args.Str("name"), v1.S3Remote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
-				Bucket: c.Args.Str("bucket"), Region: c.Args.Str("region"), AccessKey: c.Args.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c)}, c.Opts()...))
+			return c.Change(api.Remotes.ModifyS3(ctx, c.Args.Str("name"), v1.S3Remote{
+				RemoteName:    c.Args.Str("name"),
+				Endpoint:      c.Args.Str("endpoint"),
+				Bucket:        c.Args.Str("bucket"),
+				Region:        c.Args.Str("region"),
+				AccessKey:     c.Args.Str("access_key"),
+				SecretKey:     secret,
+				CACertificate: ca,
+				RemoteLimits:  limits(c),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -46,9 +54,11 @@ func modifyLinstor() *cli.Command {
 		Args: func(s *args.Spec) {
 			s.Opt("--url", "address of the other controller")
 			s.Opt("--cluster-id", "the other cluster's ID")
-			s.Opt("--passphrase", "the other cluster's passphrase; prompted for if no value is given").Optional().Secret()
+			s.Opt("--passphrase", "the other cluster's passphrase; prompted for if no value is given").
+				Optional().Secret()
 			s.Opt("--token", "a token of the other cluster; prompted for if no value is given").Optional().Secret()
-			s.Opt("--fingerprint", "SHA-256 fingerprint of the other controller's certificate, if no trusted CA has signed it")
+			s.Opt("--fingerprint",
+				"SHA-256 fingerprint of the other controller's certificate, if no trusted CA has signed it")
 			limitOptions(s)
 			s.Pos("name", "name of the remote")
 		},
@@ -65,8 +75,15 @@ func modifyLinstor() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyLinstor(ctx, c.Args.Str("name"), v1.LinstorRemote{RemoteName: c.Args.Str("name"), URL: c.Args.Str("url"),
-				ClusterID: c.Args.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.Args.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
+			return c.Change(api.Remotes.ModifyLinstor(ctx, c.Args.Str("name"), v1.LinstorRemote{
+				RemoteName:   c.Args.Str("name"),
+				URL:          c.Args.Str("url"),
+				ClusterID:    c.Args.Str("cluster-id"),
+				Passphrase:   secret,
+				Token:        token,
+				Fingerprint:  c.Args.Str("fingerprint"),
+				RemoteLimits: limits(c),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -91,9 +108,14 @@ func modifyEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.ModifyEbs(ctx, c.Args.Str("name"), v1.EbsRemote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
-				Region: c.Args.Str("region"), AvailabilityZone: c.Args.Str("availability-zone"), AccessKey: c.Args.Str("access_key"),
-				SecretKey: secret}, c.Opts()...))
+			return c.Change(api.Remotes.ModifyEbs(ctx, c.Args.Str("name"), v1.EbsRemote{
+				RemoteName:       c.Args.Str("name"),
+				Endpoint:         c.Args.Str("endpoint"),
+				Region:           c.Args.Str("region"),
+				AvailabilityZone: c.Args.Str("availability-zone"),
+				AccessKey:        c.Args.Str("access_key"),
+				SecretKey:        secret,
+			}, c.Opts()...))
 		},
 	}
 }

@@ -11,8 +11,10 @@ import (
 )
 
 func limitOptions(s *args.Spec) {
-	s.Opt("--max-rate", "combined transfer rate of all nodes to and from the remote, in KiB/s; 0 means unlimited").Int().Range(0, math.MaxInt32)
-	s.Opt("--max-concurrent", "maximum number of concurrent backups to the remote; 0 means unlimited").Int().Range(0, math.MaxInt32)
+	s.Opt("--max-rate", "combined transfer rate of all nodes to and from the remote, in KiB/s; 0 means unlimited").
+		Int().Range(0, math.MaxInt32)
+	s.Opt("--max-concurrent", "maximum number of concurrent backups to the remote; 0 means unlimited").Int().
+		Range(0, math.MaxInt32)
 }
 
 func limits(c *cli.Call) v1.RemoteLimits {
@@ -20,7 +22,8 @@ func limits(c *cli.Call) v1.RemoteLimits {
 }
 
 func caOption(s *args.Spec) {
-	s.Opt("--ca-file", "PEM file with the CA certificate for the endpoint; an empty name selects the hosts' trusted CAs")
+	s.Opt("--ca-file",
+		"PEM file with the CA certificate for the endpoint; an empty name selects the hosts' trusted CAs")
 }
 
 // caCertificate returns the content of --ca-file, or nil if the option was not given.

@@ -16,8 +16,18 @@ func Command() *cli.Command {
 	return &cli.Command{Name: "remote", Short: "Manages remotes: S3 buckets, EBS and other clusters.",
 		Sub: []*cli.Command{
 			list(),
-			{Name: "create", Aliases: []string{"c"}, Short: "Adds a remote.", Sub: []*cli.Command{createS3(), createLinstor(), createEbs()}},
-			{Name: "modify", Aliases: []string{"m"}, Short: "Changes a remote.", Sub: []*cli.Command{modifyS3(), modifyLinstor(), modifyEbs()}},
+			{
+				Name:    "create",
+				Aliases: []string{"c"},
+				Short:   "Adds a remote.",
+				Sub:     []*cli.Command{createS3(), createLinstor(), createEbs()},
+			},
+			{
+				Name:    "modify",
+				Aliases: []string{"m"},
+				Short:   "Changes a remote.",
+				Sub:     []*cli.Command{modifyS3(), modifyLinstor(), modifyEbs()},
+			},
 			remove(),
 		}}
 }
@@ -94,9 +104,17 @@ func createS3() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateS3(ctx, v1.S3Remote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
-				Bucket: c.Args.Str("bucket"), Region: c.Args.Str("region"), AccessKey: c.Args.Str("access_key"), SecretKey: secret, CACertificate: ca, RemoteLimits: limits(c),
-				UsePathStyle: c.Args.Bool("use-path-style")}, c.Opts()...))
+			return c.Change(api.Remotes.CreateS3(ctx, v1.S3Remote{
+				RemoteName:    c.Args.Str("name"),
+				Endpoint:      c.Args.Str("endpoint"),
+				Bucket:        c.Args.Str("bucket"),
+				Region:        c.Args.Str("region"),
+				AccessKey:     c.Args.Str("access_key"),
+				SecretKey:     secret,
+				CACertificate: ca,
+				RemoteLimits:  limits(c),
+				UsePathStyle:  c.Args.Bool("use-path-style"),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -106,9 +124,11 @@ func createLinstor() *cli.Command {
 		Name: "linstor", Aliases: []string{"l"}, Short: "Adds a remote cluster.",
 		Args: func(s *args.Spec) {
 			s.Opt("--cluster-id", "the other cluster's ID")
-			s.Opt("--passphrase", "the other cluster's passphrase; prompted for if no value is given").Optional().Secret()
+			s.Opt("--passphrase", "the other cluster's passphrase; prompted for if no value is given").
+				Optional().Secret()
 			s.Opt("--token", "a token of the other cluster; prompted for if no value is given").Optional().Secret()
-			s.Opt("--fingerprint", "SHA-256 fingerprint of the other controller's certificate, if no trusted CA has signed it")
+			s.Opt("--fingerprint",
+				"SHA-256 fingerprint of the other controller's certificate, if no trusted CA has signed it")
 			limitOptions(s)
 			s.Pos("name", "name of the new remote")
 			s.Pos("url", "address of the other controller")
@@ -126,8 +146,15 @@ func createLinstor() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{RemoteName: c.Args.Str("name"), URL: c.Args.Str("url"),
-				ClusterID: c.Args.Str("cluster-id"), Passphrase: secret, Token: token, Fingerprint: c.Args.Str("fingerprint"), RemoteLimits: limits(c)}, c.Opts()...))
+			return c.Change(api.Remotes.CreateLinstor(ctx, v1.LinstorRemote{
+				RemoteName:   c.Args.Str("name"),
+				URL:          c.Args.Str("url"),
+				ClusterID:    c.Args.Str("cluster-id"),
+				Passphrase:   secret,
+				Token:        token,
+				Fingerprint:  c.Args.Str("fingerprint"),
+				RemoteLimits: limits(c),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -152,9 +179,14 @@ func createEbs() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Remotes.CreateEbs(ctx, v1.EbsRemote{RemoteName: c.Args.Str("name"), Endpoint: c.Args.Str("endpoint"),
-				Region: c.Args.Str("region"), AvailabilityZone: c.Args.Str("availability_zone"), AccessKey: c.Args.Str("access_key"),
-				SecretKey: secret}, c.Opts()...))
+			return c.Change(api.Remotes.CreateEbs(ctx, v1.EbsRemote{
+				RemoteName:       c.Args.Str("name"),
+				Endpoint:         c.Args.Str("endpoint"),
+				Region:           c.Args.Str("region"),
+				AvailabilityZone: c.Args.Str("availability_zone"),
+				AccessKey:        c.Args.Str("access_key"),
+				SecretKey:        secret,
+			}, c.Opts()...))
 		},
 	}
 }

@@ -36,7 +36,8 @@ func runCreate(ctx context.Context, c *cli.Call) error {
 	}
 	nodes := c.Args.List("node_name")
 	if len(nodes) == 0 {
-		return cli.Usagef("%s resource create: error: too few arguments: Node name missing; name the nodes or use --auto-place", c.Prog())
+		return cli.Usagef("%s resource create: error: too few arguments: Node name missing; "+
+			"name the nodes or use --auto-place", c.Prog())
 	}
 	base, err := template(c)
 	if err != nil {
@@ -75,7 +76,8 @@ func template(c *cli.Call) (v1.ResourceCreate, error) {
 	}
 	if pools := c.Args.List("storage-pool"); len(pools) > 0 {
 		if len(pools) > 1 {
-			return r, cli.Usagef("Error: A resource on a named node accepts only one storage pool; put --storage-pool last or use --auto-place")
+			return r, cli.Usagef("Error: A resource on a named node accepts only one storage pool; " +
+				"put --storage-pool last or use --auto-place")
 		}
 		res.Props = map[string]string{"StorPoolName": pools[0]}
 	}
@@ -128,15 +130,30 @@ func AutoPlace(ctx context.Context, c *cli.Call, name string, filter *v1.AutoSel
 
 func transactional() *cli.Command {
 	return &cli.Command{
-		Name: "create-transactional", Aliases: []string{"ct"}, Short: "Queues resources and creates them with one request, in interactive mode.",
+		Name:    "create-transactional",
+		Aliases: []string{"ct"},
+		Short:   "Queues resources and creates them with one request, in interactive mode.",
 		Sub: []*cli.Command{
 			{Name: "begin", Aliases: []string{"b"}, Short: "Starts a transaction.", Args: func(s *args.Spec) {
 				s.Flag("--terminate-on-error", "abort the transaction if a command fails")
 			}, Run: func(_ context.Context, c *cli.Call) error { return c.Begin(c.Args.Bool("terminate-on-error")) }},
-			{Name: "abort", Aliases: []string{"a"}, Short: "Aborts the transaction and discards the queued resources.", Transaction: true,
-				Run: func(_ context.Context, c *cli.Call) error { _, err := c.End(); return err }},
-			{Name: "commit", Aliases: []string{"c"}, Short: "Creates the queued resources.", Transaction: true,
-				Args: func(s *args.Spec) { s.Flag("--async", "accepted for compatibility; has no effect").Hide() }, Run: commit},
+			{
+				Name:        "abort",
+				Aliases:     []string{"a"},
+				Short:       "Aborts the transaction and discards the queued resources.",
+				Transaction: true,
+				Run:         func(_ context.Context, c *cli.Call) error { _, err := c.End(); return err },
+			},
+			{
+				Name:        "commit",
+				Aliases:     []string{"c"},
+				Short:       "Creates the queued resources.",
+				Transaction: true,
+				Args: func(s *args.Spec) {
+					s.Flag("--async", "accepted for compatibility; has no effect").Hide()
+				},
+				Run: commit,
+			},
 		},
 	}
 }

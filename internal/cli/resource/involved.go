@@ -30,7 +30,9 @@ func involved() *cli.Command {
 			if err != nil {
 				return err
 			}
-			list := involvedWith(all, c.Args.Str("node"), func(replicas []v1.ResourceWithVolumes) bool { return matchesFilters(c, replicas) })
+			list := involvedWith(all, c.Args.Str("node"), func(replicas []v1.ResourceWithVolumes) bool {
+				return matchesFilters(c, replicas)
+			})
 			if c.Globals.Machine && c.Globals.V0 {
 				return c.PrintJSON([]any{volume.Legacy(list)})
 			}
@@ -44,7 +46,9 @@ func involved() *cli.Command {
 
 // involvedWith returns all replicas of the resources that have a replica on node and for which match returns
 // true.
-func involvedWith(all []v1.ResourceWithVolumes, node string, match func([]v1.ResourceWithVolumes) bool) []v1.ResourceWithVolumes {
+func involvedWith(
+	all []v1.ResourceWithVolumes, node string, match func([]v1.ResourceWithVolumes) bool,
+) []v1.ResourceWithVolumes {
 	byName := map[string][]v1.ResourceWithVolumes{}
 	onNode := map[string]bool{}
 	for _, r := range all {
@@ -66,7 +70,7 @@ func matchesFilters(c *cli.Call, replicas []v1.ResourceWithVolumes) bool {
 	for _, r := range replicas {
 		diskless := cli.HasFlag(r.Flags, "DISKLESS")
 		used = used || inUse(r)
-		disklessUsed = disklessUsed || inUse(r) && diskless
+		disklessUsed = disklessUsed || (inUse(r) && diskless)
 		if !diskless {
 			diskful++
 		}

@@ -39,7 +39,8 @@ func ListArgs(s *args.Spec) {
 func List(ctx context.Context, c *cli.Call) error {
 	return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceWithVolumes, error) {
 		return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
-			client.Filter("resources", c.Args.List("resources")...), client.Filter("props", c.Args.List("props")...))...)
+			client.Filter("resources", c.Args.List("resources")...),
+			client.Filter("props", c.Args.List("props")...))...)
 	}, volume.Legacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
 }
 
@@ -127,7 +128,9 @@ func stateCell(r v1.ResourceWithVolumes) table.Cell {
 			text, color = s, col
 		}
 	}
-	if rank(color) < rank(table.Red) && slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool { return v1.HasError(v.Reports) }) {
+	if rank(color) < rank(table.Red) && slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {
+		return v1.HasError(v.Reports)
+	}) {
 		text, color = "Error", table.Red
 	}
 	if reason := volume.BlockedReason(r); reason != "" {

@@ -16,7 +16,8 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name: "resource", Aliases: []string{"r"}, Short: "Manages the resources on the nodes.",
 		Sub: []*cli.Command{
-			create(), makeAvailable(), remove(), list(), involved(), volume.List("list-volumes", "lv", false), listProperties(),
+			create(), makeAvailable(), remove(), list(), involved(), volume.List("list-volumes", "lv", false),
+			listProperties(),
 			setProperty(), peerOptions(), toggleDisk(), activate(), deactivate(), transactional(),
 		},
 	}
@@ -24,7 +25,9 @@ func Command() *cli.Command {
 
 func makeAvailable() *cli.Command {
 	return &cli.Command{
-		Name: "make-available", Aliases: []string{"mkavail"}, Short: "Makes a resource usable on a node, with a diskless replica if that is sufficient.",
+		Name:    "make-available",
+		Aliases: []string{"mkavail"},
+		Short:   "Makes a resource usable on a node, with a diskless replica if that is sufficient.",
 		Args: func(s *args.Spec) {
 			s.Flag("--diskful", "create a diskful replica")
 			s.Opt("-l,--layer-list", "layers to use if a replica has to be created")
@@ -42,7 +45,8 @@ func makeAvailable() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Resources.MakeAvailable(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"), req, c.Opts()...))
+			return c.Change(api.Resources.MakeAvailable(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"), req,
+				c.Opts()...))
 		},
 	}
 }
@@ -80,7 +84,8 @@ func remove() *cli.Command {
 }
 
 func listProperties() *cli.Command {
-	return cli.ListProperties([]cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("resource_name", "name of the resource")}, false,
+	return cli.ListProperties([]cli.Positional{cli.Pos("node_name", "name of the node"),
+		cli.Pos("resource_name", "name of the resource")}, false,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
 			api, err := c.API()
 			if err != nil {
@@ -101,7 +106,8 @@ func listProperties() *cli.Command {
 }
 
 func setProperty() *cli.Command {
-	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("name", "name of the resource")},
+	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node"),
+		cli.Pos("name", "name of the resource")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 			return api.Resources.Modify(ctx, c.Args.Str("name"), c.Args.Str("node_name"),
 				v1.ResourceModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
@@ -110,17 +116,21 @@ func setProperty() *cli.Command {
 
 func peerOptions() *cli.Command {
 	return cli.DRBDOptions("drbd-peer-options", "popt",
-		[]cli.Positional{cli.Pos("node_a", "first node"), cli.Pos("node_b", "second node"), cli.Pos("resource_name", "name of the resource")},
+		[]cli.Positional{cli.Pos("node_a", "first node"), cli.Pos("node_b", "second node"),
+			cli.Pos("resource_name", "name of the resource")},
 		[]cli.Section{cli.SectionPeer, cli.SectionNet},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-			return api.Connections.ModifyResource(ctx, c.Args.Str("resource_name"), c.Args.Str("node_a"), c.Args.Str("node_b"),
+			return api.Connections.ModifyResource(ctx, c.Args.Str("resource_name"), c.Args.Str("node_a"),
+				c.Args.Str("node_b"),
 				v1.ResourceConnectionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
 		})
 }
 
 func toggleDisk() *cli.Command {
 	return &cli.Command{
-		Name: "toggle-disk", Aliases: []string{"td"}, Short: "Adds or removes the disk of a replica, or migrates it from another node.",
+		Name:    "toggle-disk",
+		Aliases: []string{"td"},
+		Short:   "Adds or removes the disk of a replica, or migrates it from another node.",
 		Args: func(s *args.Spec) {
 			s.Opt("--storage-pool,-s", "storage pool for the disk").Exclusive("disk")
 			s.Flag("--default-storage-pool,--dflt", "use the default storage pool").Exclusive("disk")
@@ -131,7 +141,8 @@ func toggleDisk() *cli.Command {
 			s.Pos("name", "name of the resource")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			from, node, name, pool := c.Args.Str("migrate-from"), c.Args.Str("node_name"), c.Args.Str("name"), c.Args.Str("storage-pool")
+			from, node, name, pool := c.Args.Str("migrate-from"), c.Args.Str("node_name"), c.Args.Str("name"),
+				c.Args.Str("storage-pool")
 			if from != "" && c.Args.Bool("diskless") {
 				return cli.Usagef("Error: --diskless and --migrate-from are mutually exclusive")
 			}
@@ -165,7 +176,10 @@ func deactivate() *cli.Command {
 		})
 }
 
-func activationCommand(name, alias, short string, send func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error)) *cli.Command {
+func activationCommand(
+	name, alias, short string,
+	send func(context.Context, *client.Client, string, string, ...client.Option) (*client.Reply, error),
+) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {

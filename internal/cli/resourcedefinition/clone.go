@@ -29,16 +29,21 @@ func clone() *cli.Command {
 
 func runClone(ctx context.Context, c *cli.Call) error {
 	if c.Args.Str("clone_name") == "" && c.Args.Str("external-name") == "" {
-		return cli.Usagef("%s resource-definition clone: error: the clone's name or --external-name is required", c.Prog())
+		return cli.Usagef("%s resource-definition clone: error: the clone's name or --external-name is required",
+			c.Prog())
 	}
 	layers, err := c.Layers("layer-list")
 	if err != nil {
 		return err
 	}
 	req := v1.ResourceDefinitionCloneRequest{
-		Name: c.Args.Str("clone_name"), ExternalName: c.Args.Str("external-name"), UseZfsClone: c.Args.Bool("use-zfs-clone"),
-		LayerList: layers, VolumePassphrases: c.Args.List("volume-passphrase"), ResourceGroup: c.Args.Str("resource-group"),
-		Node: c.Args.Str("node"),
+		Name:              c.Args.Str("clone_name"),
+		ExternalName:      c.Args.Str("external-name"),
+		UseZfsClone:       c.Args.Bool("use-zfs-clone"),
+		LayerList:         layers,
+		VolumePassphrases: c.Args.List("volume-passphrase"),
+		ResourceGroup:     c.Args.Str("resource-group"),
+		Node:              c.Args.Str("node"),
 	}
 	source := c.Args.Str("source_resource")
 	api, err := c.API()

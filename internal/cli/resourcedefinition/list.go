@@ -26,10 +26,12 @@ func list() *cli.Command {
 			cli.FromFile(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceDefinition, error) {
-				return api.ResourceDefinitions.List(ctx, append(o, client.Filter("resource_definitions", c.Args.List("resource-definitions")...),
-					client.Filter("props", c.Args.List("props")...))...)
-			}, Legacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
+			return cli.Fetch(c, cli.Wrapped,
+				func(api *client.Client, o ...client.Option) ([]v1.ResourceDefinition, error) {
+					return api.ResourceDefinitions.List(ctx,
+						append(o, client.Filter("resource_definitions", c.Args.List("resource-definitions")...),
+							client.Filter("props", c.Args.List("props")...))...)
+				}, Legacy, func(list []v1.ResourceDefinition) error { return show(c, list) })
 		},
 	}
 }
@@ -117,7 +119,15 @@ func Legacy(list []v1.ResourceDefinition) any {
 	out := []legacyDefinition{}
 	for _, d := range list {
 		data := drbdData(d)
-		l := legacyDefinition{Volumes: []legacyVolume{}, Name: d.Name, UUID: d.UUID, Props: cli.LegacyProps(d.Props), Flags: d.Flags, Port: data["port"], Secret: data["secret"]}
+		l := legacyDefinition{
+			Volumes: []legacyVolume{},
+			Name:    d.Name,
+			UUID:    d.UUID,
+			Props:   cli.LegacyProps(d.Props),
+			Flags:   d.Flags,
+			Port:    data["port"],
+			Secret:  data["secret"],
+		}
 		for _, v := range d.VolumeDefinitions {
 			lv := legacyVolume{Size: v.SizeKiB, UUID: v.UUID, Flags: v.Flags, Props: cli.LegacyProps(v.Props)}
 			if v.VolumeNumber != nil {

@@ -15,8 +15,11 @@ import (
 // Command returns the resource-definition command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "resource-definition", Aliases: []string{"rd"}, Short: "Manages resource definitions.",
-		Sub: []*cli.Command{create(), autoPlace(), modify(), remove(), clone(), waitSync(), list(), listProperties(), setProperty(), options()},
+		Name:    "resource-definition",
+		Aliases: []string{"rd"},
+		Short:   "Manages resource definitions.",
+		Sub: []*cli.Command{create(), autoPlace(), modify(), remove(), clone(), waitSync(), list(),
+			listProperties(), setProperty(), options()},
 	}
 }
 
@@ -33,13 +36,18 @@ func create() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			if c.Args.Str("name") == "" && c.Args.Str("external-name") == "" {
-				return cli.Usagef("%s resource-definition create: error: the name or --external-name is required", c.Prog())
+				return cli.Usagef("%s resource-definition create: error: the name or --external-name is required",
+					c.Prog())
 			}
 			layers, err := c.Layers("layer-list")
 			if err != nil {
 				return err
 			}
-			d := &v1.ResourceDefinition{Name: c.Args.Str("name"), ExternalName: c.Args.Str("external-name"), ResourceGroupName: c.Args.Str("resource-group")}
+			d := &v1.ResourceDefinition{
+				Name:              c.Args.Str("name"),
+				ExternalName:      c.Args.Str("external-name"),
+				ResourceGroupName: c.Args.Str("resource-group"),
+			}
 			for _, l := range layers {
 				d.LayerData = append(d.LayerData, v1.ResourceDefinitionLayer{Type: l})
 			}
@@ -88,7 +96,9 @@ func modify() *cli.Command {
 				return err
 			}
 			return c.Change(api.ResourceDefinitions.Modify(ctx, c.Args.Str("name"), v1.ResourceDefinitionModify{
-				DRBDPort: c.Args.Int32("port"), DRBDPeerSlots: cli.FlexInt(c, "peer-slots"), ResourceGroup: c.Args.Str("resource-group"),
+				DRBDPort:      c.Args.Int32("port"),
+				DRBDPeerSlots: cli.FlexInt(c, "peer-slots"),
+				ResourceGroup: c.Args.Str("resource-group"),
 			}, c.Opts()...))
 		},
 	}
@@ -96,7 +106,9 @@ func modify() *cli.Command {
 
 func remove() *cli.Command {
 	return &cli.Command{
-		Name: "delete", Aliases: []string{"d"}, Short: "Removes resource definitions with all their resources and data.",
+		Name:    "delete",
+		Aliases: []string{"d"},
+		Short:   "Removes resource definitions with all their resources and data.",
 		Args: func(s *args.Spec) {
 			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("name", "names of the definitions").OneOrMore()
@@ -130,7 +142,8 @@ func waitSync() *cli.Command {
 				return st.SyncedOnAll, err
 			})
 			if err == nil && !done {
-				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync", c.Args.Str("resource_name"))
+				return cli.Exitf(cli.ExitTimeout, "Error: Timeout while waiting for resource '%s' to be in sync",
+					c.Args.Str("resource_name"))
 			}
 			return err
 		},
@@ -166,14 +179,20 @@ func setProperty() *cli.Command {
 }
 
 func options() *cli.Command {
-	return cli.DRBDOptions("drbd-options", "opt", []cli.Positional{cli.Pos("resource_name", "name of the definition")}, cli.AllSections,
+	return cli.DRBDOptions("drbd-options", "opt", []cli.Positional{cli.Pos("resource_name", "name of the definition")},
+		cli.AllSections,
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 			return change(ctx, c, api, p, "resource_name")
 		})
 }
 
-func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch, name string) (*client.Reply, error) {
-	return api.ResourceDefinitions.Modify(ctx, c.Args.Str(name), v1.ResourceDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+func change(
+	ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch, name string,
+) (*client.Reply, error) {
+	return api.ResourceDefinitions.Modify(ctx, c.Args.Str(name), v1.ResourceDefinitionModify{
+		OverrideProps: p.Override,
+		DeleteProps:   p.Delete,
+	}, c.Opts()...)
 }
 
 func listProperties() *cli.Command {
@@ -186,7 +205,9 @@ func listProperties() *cli.Command {
 			if err != nil {
 				return nil, err
 			}
-			d, err := cli.FindByName(list, "Resource definition", name, func(d v1.ResourceDefinition) string { return d.Name })
+			d, err := cli.FindByName(list, "Resource definition", name, func(d v1.ResourceDefinition) string {
+				return d.Name
+			})
 			return d.Props, err
 		})
 }

@@ -27,8 +27,9 @@ func list() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceGroup, error) {
-				return api.ResourceGroups.List(ctx, append(o, client.Filter("resource_groups", c.Args.List("resource-groups")...),
-					client.Filter("props", c.Args.List("props")...))...)
+				return api.ResourceGroups.List(ctx,
+					append(o, client.Filter("resource_groups", c.Args.List("resource-groups")...),
+						client.Filter("props", c.Args.List("props")...))...)
 			}, nil, func(list []v1.ResourceGroup) error { return show(ctx, c, list) })
 		},
 	}
@@ -42,7 +43,8 @@ func show(ctx context.Context, c *cli.Call, list []v1.ResourceGroup) error {
 		if err != nil {
 			return err
 		}
-		cells := []table.Cell{table.Text(g.Name), table.Text(filterText(g.SelectFilter)), table.Text(nrs), table.Text(g.Description)}
+		cells := []table.Cell{table.Text(g.Name), table.Text(filterText(g.SelectFilter)), table.Text(nrs),
+			table.Text(g.Description)}
 		t.Row(append(cells, c.PropCells(g.Props)...)...)
 	}
 	return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)

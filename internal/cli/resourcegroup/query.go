@@ -14,7 +14,9 @@ import (
 
 func queryMaxVolumeSize() *cli.Command {
 	return &cli.Command{
-		Name: "query-max-volume-size", Aliases: []string{"qmvs"}, Short: "Prints the largest possible volume per storage pool.",
+		Name:    "query-max-volume-size",
+		Aliases: []string{"qmvs"},
+		Short:   "Prints the largest possible volume per storage pool.",
 		Args: func(s *args.Spec) {
 			cli.Pastable(s)
 			s.Pos("resource_group_name", "name of the group")
@@ -51,7 +53,9 @@ func ratio(f float64) string {
 
 func querySizeInfo() *cli.Command {
 	return &cli.Command{
-		Name: "query-size-info", Aliases: []string{"qsi"}, Short: "Prints the maximum size and the placement of the group's next resource.",
+		Name:    "query-size-info",
+		Aliases: []string{"qsi"},
+		Short:   "Prints the maximum size and the placement of the group's next resource.",
 		Args: func(s *args.Spec) {
 			cli.SelectOptions(s, "--place-count", "-l,--layer-list", "--providers,--prov")
 			cli.Pastable(s)
@@ -62,9 +66,11 @@ func querySizeInfo() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.QuerySizeInfoResponse, error) {
-				return api.ResourceGroups.QuerySizeInfo(ctx, c.Args.Str("resource_group_name"), v1.QuerySizeInfoRequest{SelectFilter: filter}, o...)
-			}, nil, func(r v1.QuerySizeInfoResponse) error { return showSizeInfo(c, r) })
+			return cli.Fetch(c, cli.Bare,
+				func(api *client.Client, o ...client.Option) (v1.QuerySizeInfoResponse, error) {
+					return api.ResourceGroups.QuerySizeInfo(ctx, c.Args.Str("resource_group_name"),
+						v1.QuerySizeInfoRequest{SelectFilter: filter}, o...)
+				}, nil, func(r v1.QuerySizeInfoResponse) error { return showSizeInfo(c, r) })
 		},
 	}
 }

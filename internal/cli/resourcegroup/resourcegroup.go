@@ -42,8 +42,12 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.ResourceGroups.Create(ctx, v1.ResourceGroup{Name: c.Args.Str("name"), Description: c.Args.Str("description"),
-				SelectFilter: filter, PeerSlots: cli.FlexInt(c, "peer-slots")}, c.Opts()...))
+			return c.Change(api.ResourceGroups.Create(ctx, v1.ResourceGroup{
+				Name:         c.Args.Str("name"),
+				Description:  c.Args.Str("description"),
+				SelectFilter: filter,
+				PeerSlots:    cli.FlexInt(c, "peer-slots"),
+			}, c.Opts()...))
 		},
 	}
 }
@@ -86,7 +90,9 @@ func remove() *cli.Command {
 
 func adjust() *cli.Command {
 	return &cli.Command{
-		Name: "adjust", Aliases: []string{"adj"}, Short: "Places the missing replicas of the resources in a group, or in all groups.",
+		Name:    "adjust",
+		Aliases: []string{"adj"},
+		Short:   "Places the missing replicas of the resources in a group, or in all groups.",
 		Args: func(s *args.Spec) {
 			cli.Pastable(s)
 			s.Pos("resource_group_name", "name of the group (default: all groups)").Optional()
@@ -105,7 +111,10 @@ func adjust() *cli.Command {
 }
 
 func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-	return api.ResourceGroups.Modify(ctx, c.Args.Str("name"), v1.ResourceGroupModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+	return api.ResourceGroups.Modify(ctx, c.Args.Str("name"), v1.ResourceGroupModify{
+		OverrideProps: p.Override,
+		DeleteProps:   p.Delete,
+	}, c.Opts()...)
 }
 
 func object() []cli.Positional { return []cli.Positional{cli.Pos("name", "name of the group")} }

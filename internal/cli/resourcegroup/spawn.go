@@ -10,7 +10,9 @@ import (
 
 func spawn() *cli.Command {
 	return &cli.Command{
-		Name: "spawn-resources", Aliases: []string{"spawn"}, Short: "Creates a resource from the group, with volumes of the given sizes.",
+		Name:    "spawn-resources",
+		Aliases: []string{"spawn"},
+		Short:   "Creates a resource from the group, with volumes of the given sizes.",
 		Args: func(s *args.Spec) {
 			s.Flag("-p,--partial", "allow fewer sizes than the group has volumes")
 			s.Flag("-d,--definition-only", "create only the definitions, without replicas")
@@ -39,9 +41,12 @@ func spawn() *cli.Command {
 // SpawnRequest builds the request from the options of spawn-resources. The explain command also uses it.
 func SpawnRequest(c *cli.Call) (v1.ResourceGroupSpawn, error) {
 	req := v1.ResourceGroupSpawn{
-		ResourceDefinitionName: c.Args.Str("resource_definition_name"), ResourceDefinitionExternalName: c.Args.Str("external-name"),
-		Partial: c.Args.Bool("partial"), DefinitionsOnly: c.Args.Bool("definition-only"),
-		PeerSlots: cli.FlexInt(c, "peer-slots"), VolumePassphrases: c.Args.List("volume-passphrase"),
+		ResourceDefinitionName:         c.Args.Str("resource_definition_name"),
+		ResourceDefinitionExternalName: c.Args.Str("external-name"),
+		Partial:                        c.Args.Bool("partial"),
+		DefinitionsOnly:                c.Args.Bool("definition-only"),
+		PeerSlots:                      cli.FlexInt(c, "peer-slots"),
+		VolumePassphrases:              c.Args.List("volume-passphrase"),
 	}
 	for _, text := range c.Args.List("volume_sizes") {
 		size, err := cli.SizeArg(text)

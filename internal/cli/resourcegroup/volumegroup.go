@@ -15,8 +15,11 @@ import (
 // VolumeGroupCommand returns the volume-group command.
 func VolumeGroupCommand() *cli.Command {
 	return &cli.Command{
-		Name: "volume-group", Aliases: []string{"vg"}, Short: "Manages the volumes of resource groups.",
-		Sub: []*cli.Command{createVolume(), removeVolume(), listVolumes(), volumeProperties(), setVolumeProperty(), volumeOptions()},
+		Name:    "volume-group",
+		Aliases: []string{"vg"},
+		Short:   "Manages the volumes of resource groups.",
+		Sub: []*cli.Command{createVolume(), removeVolume(), listVolumes(), volumeProperties(), setVolumeProperty(),
+			volumeOptions()},
 	}
 }
 
@@ -81,7 +84,8 @@ func listVolumes() *cli.Command {
 					if v.VolumeNumber != nil {
 						nr = fmt.Sprint(*v.VolumeNumber)
 					}
-					t.Row(append([]table.Cell{table.Text(nr), table.Text(strings.Join(v.Flags, ", "))}, c.PropCells(v.Props)...)...)
+					t.Row(append([]table.Cell{table.Text(nr), table.Text(strings.Join(v.Flags, ", "))},
+						c.PropCells(v.Props)...)...)
 				}
 				return t.GroupBy(c.Args.List("groupby")...).Render(c.Env.Out)
 			})
@@ -99,22 +103,24 @@ func withNumber(cmd *cli.Command) *cli.Command {
 }
 
 func volumeProperties() *cli.Command {
-	return withNumber(cli.ListProperties(object(), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		api, err := c.API()
-		if err != nil {
-			return nil, err
-		}
-		list, err := api.ResourceGroups.VolumeGroups(ctx, c.Args.Str("name"))
-		if err != nil {
-			return nil, err
-		}
-		for _, v := range list {
-			if v.VolumeNumber != nil && *v.VolumeNumber == volumeNr(c) {
-				return v.Props, nil
+	return withNumber(cli.ListProperties(object(), false,
+		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
+			api, err := c.API()
+			if err != nil {
+				return nil, err
 			}
-		}
-		return nil, cli.Exitf(cli.ExitNotFound, "Volume group %d of resource group '%s' not found on controller.", volumeNr(c), c.Args.Str("name"))
-	}))
+			list, err := api.ResourceGroups.VolumeGroups(ctx, c.Args.Str("name"))
+			if err != nil {
+				return nil, err
+			}
+			for _, v := range list {
+				if v.VolumeNumber != nil && *v.VolumeNumber == volumeNr(c) {
+					return v.Props, nil
+				}
+			}
+			return nil, cli.Exitf(cli.ExitNotFound, "Volume group %d of resource group '%s' not found on controller.",
+				volumeNr(c), c.Args.Str("name"))
+		}))
 }
 
 func changeVolume(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {

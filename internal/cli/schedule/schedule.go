@@ -39,7 +39,8 @@ func list() *cli.Command {
 					if failure == "RETRY" {
 						failure += "(" + formatLimit(s.MaxRetries, "forever") + ")"
 					}
-					t.Strings(s.ScheduleName, s.FullCron, s.IncCron, formatLimit(s.KeepLocal, "all"), formatLimit(s.KeepRemote, "all"), failure)
+					t.Strings(s.ScheduleName, s.FullCron, s.IncCron, formatLimit(s.KeepLocal, "all"),
+						formatLimit(s.KeepRemote, "all"), failure)
 				}
 				return t.Render(c.Env.Out)
 			})
@@ -59,7 +60,11 @@ func byResource() *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Bare, func(api *client.Client, o ...client.Option) (v1.ScheduledRscsList, error) {
-				for dest, key := range map[string]string{"resource": "rsc", "remote": "remote", "schedule": "schedule"} {
+				for dest, key := range map[string]string{
+					"resource": "rsc",
+					"remote":   "remote",
+					"schedule": "schedule",
+				} {
 					if v := c.Args.Str(dest); v != "" {
 						o = append(o, client.Query(key, v))
 					}
@@ -69,9 +74,11 @@ func byResource() *cli.Command {
 				}
 				return api.Schedules.ByResource(ctx, o...)
 			}, nil, func(l v1.ScheduledRscsList) error {
-				t := c.Table().Columns("Resource", "Remote", "Schedule", "Last", "Next", "Planned_Inc", "Planned_Full", "Reason")
+				t := c.Table().Columns("Resource", "Remote", "Schedule", "Last", "Next", "Planned_Inc",
+					"Planned_Full", "Reason")
 				for _, s := range l.Data {
-					t.Strings(s.RscName, s.RemoteName, s.ScheduleName, formatBackupTime(s.LastSnapTime, s.LastSnapInc), formatBackupTime(s.NextExecTime, s.NextExecInc),
+					t.Strings(s.RscName, s.RemoteName, s.ScheduleName, formatBackupTime(s.LastSnapTime, s.LastSnapInc),
+						formatBackupTime(s.NextExecTime, s.NextExecInc),
 						cli.Date(s.NextPlannedInc), cli.Date(s.NextPlannedFull), s.Reason)
 				}
 				return t.Render(c.Env.Out)
@@ -92,7 +99,9 @@ func formatBackupTime(ms int64, incremental bool) string {
 
 func details() *cli.Command {
 	return &cli.Command{
-		Name: "list-by-resource-details", Aliases: []string{"lbd"}, Short: "Prints the levels at which the schedules of a resource are set.",
+		Name:    "list-by-resource-details",
+		Aliases: []string{"lbd"},
+		Short:   "Prints the levels at which the schedules of a resource are set.",
 		Args: func(s *args.Spec) {
 			cli.Pastable(s)
 			s.Pos("resource_name", "name of the resource")
@@ -103,7 +112,8 @@ func details() *cli.Command {
 				return err
 			}
 			var raw []byte
-			if _, err := api.Schedules.ByResourceDetails(ctx, c.Args.Str("resource_name"), client.Raw(&raw)); err != nil {
+			if _, err := api.Schedules.ByResourceDetails(ctx, c.Args.Str("resource_name"),
+				client.Raw(&raw)); err != nil {
 				return err
 			}
 			return showDetails(c, raw)
@@ -157,7 +167,11 @@ func scheduleArgs(s *args.Spec) {
 }
 
 func modifyFromArgs(c *cli.Call) (v1.ScheduleModify, error) {
-	m := v1.ScheduleModify{IncCron: c.Args.Str("incremental-cron"), OnFailure: c.Args.Str("on-failure"), RestoreTestCron: c.Args.Str("restore-test-cron")}
+	m := v1.ScheduleModify{
+		IncCron:         c.Args.Str("incremental-cron"),
+		OnFailure:       c.Args.Str("on-failure"),
+		RestoreTestCron: c.Args.Str("restore-test-cron"),
+	}
 	var err error
 	if m.KeepLocal, err = parseLimit(c, "keep-local", "all"); err != nil {
 		return m, err
@@ -185,8 +199,16 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Schedules.Create(ctx, v1.Schedule{ScheduleName: c.Args.Str("schedule_name"), FullCron: c.Args.Str("full_cron"),
-				IncCron: m.IncCron, KeepLocal: m.KeepLocal, KeepRemote: m.KeepRemote, OnFailure: m.OnFailure, MaxRetries: m.MaxRetries, RestoreTestCron: m.RestoreTestCron}, c.Opts()...))
+			return c.Change(api.Schedules.Create(ctx, v1.Schedule{
+				ScheduleName:    c.Args.Str("schedule_name"),
+				FullCron:        c.Args.Str("full_cron"),
+				IncCron:         m.IncCron,
+				KeepLocal:       m.KeepLocal,
+				KeepRemote:      m.KeepRemote,
+				OnFailure:       m.OnFailure,
+				MaxRetries:      m.MaxRetries,
+				RestoreTestCron: m.RestoreTestCron,
+			}, c.Opts()...))
 		},
 	}
 }

@@ -18,15 +18,27 @@ func Command() *cli.Command {
 		Name: "snapshot", Aliases: []string{"s"}, Short: "Manages snapshots.",
 		Sub: []*cli.Command{
 			create(), createMultiple(), remove(), rollback(), list(), listProperties(), setProperty(),
-			{Name: "volume-definition", Aliases: []string{"vd"}, Short: "Restores volume definitions from a snapshot.", Sub: []*cli.Command{restoreVolumes()}},
-			{Name: "resource", Aliases: []string{"r"}, Short: "Restores resources from a snapshot.", Sub: []*cli.Command{restoreResource()}},
+			{
+				Name:    "volume-definition",
+				Aliases: []string{"vd"},
+				Short:   "Restores volume definitions from a snapshot.",
+				Sub:     []*cli.Command{restoreVolumes()},
+			},
+			{
+				Name:    "resource",
+				Aliases: []string{"r"},
+				Short:   "Restores resources from a snapshot.",
+				Sub:     []*cli.Command{restoreResource()},
+			},
 		},
 	}
 }
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Takes a snapshot of a resource on the given nodes, or on all diskful nodes.",
+		Name:    "create",
+		Aliases: []string{"c"},
+		Short:   "Takes a snapshot of a resource on the given nodes, or on all diskful nodes.",
 		Args: func(s *args.Spec) {
 			s.Flag("--async", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "names of the nodes").ZeroOrMore()
@@ -46,7 +58,9 @@ func create() *cli.Command {
 
 func createMultiple() *cli.Command {
 	return &cli.Command{
-		Name: "create-multiple", Aliases: []string{"cm"}, Short: "Takes snapshots of several resources at the same point in time.",
+		Name:    "create-multiple",
+		Aliases: []string{"cm"},
+		Short:   "Takes snapshots of several resources at the same point in time.",
 		Args: func(s *args.Spec) {
 			s.Opt("--node_names,-n", "names of the nodes").ZeroOrMore()
 			s.Opt("--resource_names,-r", "names of the resources").OneOrMore().Require()
@@ -55,7 +69,11 @@ func createMultiple() *cli.Command {
 		Run: func(ctx context.Context, c *cli.Call) error {
 			var req v1.CreateMultiSnapshotRequest
 			for _, r := range c.Args.List("resource_names") {
-				req.Snapshots = append(req.Snapshots, v1.Snapshot{Name: c.Args.Str("snapshot_name"), ResourceName: r, Nodes: c.Args.List("node_names")})
+				req.Snapshots = append(req.Snapshots, v1.Snapshot{
+					Name:         c.Args.Str("snapshot_name"),
+					ResourceName: r,
+					Nodes:        c.Args.List("node_names"),
+				})
 			}
 			api, err := c.API()
 			if err != nil {
@@ -67,7 +85,8 @@ func createMultiple() *cli.Command {
 }
 
 func object() []cli.Positional {
-	return []cli.Positional{cli.Pos("resource_name", "name of the resource"), cli.Pos("snapshot_name", "name of the snapshot")}
+	return []cli.Positional{cli.Pos("resource_name", "name of the resource"),
+		cli.Pos("snapshot_name", "name of the snapshot")}
 }
 
 func remove() *cli.Command {
@@ -83,7 +102,8 @@ func remove() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Delete(ctx, c.Args.Str("resource_definition_name"), c.Args.Str("snapshot_name"),
+			return c.Change(api.Snapshots.Delete(ctx, c.Args.Str("resource_definition_name"),
+				c.Args.Str("snapshot_name"),
 				c.Opts(client.Filter("nodes", c.Args.List("nodes")...))...))
 		},
 	}
@@ -91,7 +111,9 @@ func remove() *cli.Command {
 
 func rollback() *cli.Command {
 	return &cli.Command{
-		Name: "rollback", Aliases: []string{"rb"}, Short: "Rolls a resource back to a snapshot. All data written since the snapshot is lost.",
+		Name:    "rollback",
+		Aliases: []string{"rb"},
+		Short:   "Rolls a resource back to a snapshot. All data written since the snapshot is lost.",
 		Args: func(s *args.Spec) {
 			s.Opt("--zfs-rollback-strategy", "has no effect").Choose("rollback", "clone", "dynamic")
 			s.Pos("resource_definition_name", "name of the resource")
@@ -102,7 +124,8 @@ func rollback() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.Rollback(ctx, c.Args.Str("resource_definition_name"), c.Args.Str("snapshot_name"),
+			return c.Change(api.Snapshots.Rollback(ctx, c.Args.Str("resource_definition_name"),
+				c.Args.Str("snapshot_name"),
 				v1.SnapshotRollback{ZfsRollbackStrategy: c.Args.Str("zfs-rollback-strategy")}, c.Opts()...))
 		},
 	}
@@ -116,13 +139,17 @@ func restoreArgs(s *args.Spec) {
 
 func restoreVolumes() *cli.Command {
 	return &cli.Command{
-		Name: "restore", Aliases: []string{"rst"}, Short: "Recreates the volume definitions that the snapshot recorded.", Args: restoreArgs,
+		Name:    "restore",
+		Aliases: []string{"rst"},
+		Short:   "Recreates the volume definitions that the snapshot recorded.",
+		Args:    restoreArgs,
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
 				return err
 			}
-			return c.Change(api.Snapshots.RestoreVolumeDefinition(ctx, c.Args.Str("from-resource"), c.Args.Str("from-snapshot"),
+			return c.Change(api.Snapshots.RestoreVolumeDefinition(ctx, c.Args.Str("from-resource"),
+				c.Args.Str("from-snapshot"),
 				v1.SnapshotRestore{ToResource: c.Args.Str("to-resource")}, c.Opts()...))
 		},
 	}
@@ -146,7 +173,11 @@ func restoreResource() *cli.Command {
 				return err
 			}
 			return c.Change(api.Snapshots.RestoreResource(ctx, c.Args.Str("from-resource"), c.Args.Str("from-snapshot"),
-				v1.SnapshotRestore{ToResource: c.Args.Str("to-resource"), Nodes: c.Args.List("node_name"), StorPoolRename: pools}, c.Opts()...))
+				v1.SnapshotRestore{
+					ToResource:     c.Args.Str("to-resource"),
+					Nodes:          c.Args.List("node_name"),
+					StorPoolRename: pools,
+				}, c.Opts()...))
 		},
 	}
 }
@@ -168,10 +199,11 @@ func Pairs(list []string, option string) (map[string]string, error) {
 }
 
 func setProperty() *cli.Command {
-	return cli.SetProperty(object(), func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-		return api.Snapshots.Modify(ctx, c.Args.Str("resource_name"), c.Args.Str("snapshot_name"),
-			v1.SnapshotModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
-	})
+	return cli.SetProperty(object(),
+		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
+			return api.Snapshots.Modify(ctx, c.Args.Str("resource_name"), c.Args.Str("snapshot_name"),
+				v1.SnapshotModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+		})
 }
 
 func listProperties() *cli.Command {

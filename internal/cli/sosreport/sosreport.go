@@ -18,7 +18,13 @@ import (
 func Command() *cli.Command {
 	return &cli.Command{Name: "sos-report", Aliases: []string{"sos"}, Short: "Collects logs and state for support.",
 		Sub: []*cli.Command{
-			{Name: "create", Aliases: []string{"c"}, Short: "Writes a report on the controller.", Args: reportArgs, Run: create},
+			{
+				Name:    "create",
+				Aliases: []string{"c"},
+				Short:   "Writes a report on the controller.",
+				Args:    reportArgs,
+				Run:     create,
+			},
 			{Name: "download", Aliases: []string{"dl"}, Short: "Downloads a report.", Args: func(s *args.Spec) {
 				reportArgs(s)
 				s.Pos("path", "file or directory to write to").Optional()
@@ -32,12 +38,13 @@ func SpaceCommand() *cli.Command {
 		Sub: []*cli.Command{{
 			Name: "query", Aliases: []string{"qry"}, Short: "Prints the space report.", Args: cli.FromFile,
 			Run: func(ctx context.Context, c *cli.Call) error {
-				return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) (client.SpaceReport, error) {
-					return api.Controller.SpaceReport(ctx, o...)
-				}, nil, func(r client.SpaceReport) error {
-					c.Printf("%s\n", r.ReportText)
-					return nil
-				})
+				return cli.Fetch(c, cli.Wrapped,
+					func(api *client.Client, o ...client.Option) (client.SpaceReport, error) {
+						return api.Controller.SpaceReport(ctx, o...)
+					}, nil, func(r client.SpaceReport) error {
+						c.Printf("%s\n", r.ReportText)
+						return nil
+					})
 			},
 		}}}
 }
@@ -51,7 +58,8 @@ func reportArgs(s *args.Spec) {
 }
 
 func options(c *cli.Call) ([]client.Option, error) {
-	opts := []client.Option{client.Filter("nodes", c.Args.List("nodes")...), client.Filter("rscs", c.Args.List("resources")...),
+	opts := []client.Option{client.Filter("nodes", c.Args.List("nodes")...),
+		client.Filter("rscs", c.Args.List("resources")...),
 		client.Filter("exclude", c.Args.List("exclude-nodes")...)}
 	if text := c.Args.Str("since"); text != "" {
 		since, err := cli.Since(text, c.Env.Now())

@@ -77,7 +77,8 @@ func showAlert(c *cli.Call, n v1.Alert) {
 	case n.Resource != "":
 		text += n.Resource + ": "
 	case n.Count > 1:
-		text += fmt.Sprintf("%d resources (%s): ", n.Count, strings.Join(n.Resources[:min(3, len(n.Resources))], ", ")+ellipsis(len(n.Resources)))
+		text += fmt.Sprintf("%d resources (%s): ",
+			n.Count, strings.Join(n.Resources[:min(3, len(n.Resources))], ", ")+ellipsis(len(n.Resources)))
 	}
 	text += n.Message
 	if n.Since > 0 {

@@ -26,7 +26,8 @@ func list() *cli.Command {
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.StoragePool, error) {
 				return api.StoragePools.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
-					client.Filter("storage_pools", c.Args.List("storage-pools")...), client.Filter("props", c.Args.List("props")...))...)
+					client.Filter("storage_pools", c.Args.List("storage-pools")...),
+					client.Filter("props", c.Args.List("props")...))...)
 			}, legacy, func(list []v1.StoragePool) error { return show(c, list) })
 		},
 	}
@@ -47,7 +48,8 @@ func show(c *cli.Call, list []v1.StoragePool) error {
 			shared = ""
 		}
 		cells := []table.Cell{table.Text(p.StoragePoolName), table.Text(p.NodeName), table.Text(string(p.ProviderKind)),
-			table.Text(p.Props[poolKey]), table.Text(capacity(p, p.FreeCapacity)), table.Text(capacity(p, p.TotalCapacity)),
+			table.Text(p.Props[poolKey]), table.Text(capacity(p, p.FreeCapacity)),
+			table.Text(capacity(p, p.TotalCapacity)),
 			table.Text(snaps), state(p.Reports), table.Text(shared)}
 		t.Row(append(cells, c.PropCells(p.Props)...)...)
 		reports = append(reports, p.Reports...)
@@ -101,16 +103,26 @@ type legacySpace struct {
 // legacyDriver returns a provider's name in LINSTOR's pre-REST protocol, or "" for newer providers.
 func legacyDriver(kind v1.ProviderKind) string {
 	return map[v1.ProviderKind]string{
-		v1.ProviderKindDiskless: "DisklessDriver", v1.ProviderKindLvm: "LvmDriver", v1.ProviderKindLvmThin: "LvmThinDriver",
-		v1.ProviderKindZfs: "ZfsDriver", v1.ProviderKindZfsThin: "ZfsThinDriver",
+		v1.ProviderKindDiskless: "DisklessDriver",
+		v1.ProviderKindLvm:      "LvmDriver",
+		v1.ProviderKindLvmThin:  "LvmThinDriver",
+		v1.ProviderKindZfs:      "ZfsDriver",
+		v1.ProviderKindZfsThin:  "ZfsThinDriver",
 	}[kind]
 }
 
 func legacy(list []v1.StoragePool) any {
 	out := []legacyPool{}
 	for _, p := range list {
-		l := legacyPool{UUID: p.UUID, Name: p.StoragePoolName, NodeName: p.NodeName, FreeSpaceMgrName: p.FreeSpaceMgrName,
-			Driver: legacyDriver(p.ProviderKind), StaticTraits: cli.LegacyProps(p.StaticTraits), Props: cli.LegacyProps(p.Props)}
+		l := legacyPool{
+			UUID:             p.UUID,
+			Name:             p.StoragePoolName,
+			NodeName:         p.NodeName,
+			FreeSpaceMgrName: p.FreeSpaceMgrName,
+			Driver:           legacyDriver(p.ProviderKind),
+			StaticTraits:     cli.LegacyProps(p.StaticTraits),
+			Props:            cli.LegacyProps(p.Props),
+		}
 		if p.FreeCapacity != nil {
 			l.FreeSpace = &legacySpace{p.StoragePoolName, p.FreeCapacity, p.TotalCapacity}
 		}

@@ -22,7 +22,11 @@ func Command() *cli.Command {
 }
 
 func create() *cli.Command {
-	cmd := &cli.Command{Name: "create", Aliases: []string{"c"}, Short: "Creates a storage pool on a node's existing storage."}
+	cmd := &cli.Command{
+		Name:    "create",
+		Aliases: []string{"c"},
+		Short:   "Creates a storage pool on a node's existing storage.",
+	}
 	for _, k := range capability.Pools(0) {
 		if k.Backing.Help != "" && k.Kind != v1.ProviderKindEbsInit { // EBS pools have their own syntax
 			cmd.Sub = append(cmd.Sub, createKind(k))
@@ -44,8 +48,11 @@ func createKind(k capability.Pool) *cli.Command {
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
 			return send(ctx, c, v1.StoragePool{
-				StoragePoolName: c.Args.Str("name"), ProviderKind: k.Kind, Props: map[string]string{poolKey: c.Args.Str("driver_pool_name")},
-				FreeSpaceMgrName: c.Args.Str("shared-space"), ExternalLocking: c.Args.Bool("external-locking"),
+				StoragePoolName:  c.Args.Str("name"),
+				ProviderKind:     k.Kind,
+				Props:            map[string]string{poolKey: c.Args.Str("driver_pool_name")},
+				FreeSpaceMgrName: c.Args.Str("shared-space"),
+				ExternalLocking:  c.Args.Bool("external-locking"),
 			})
 		},
 	}
@@ -59,7 +66,10 @@ func createDiskless() *cli.Command {
 			s.Pos("name", "name of the new pool")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{StoragePoolName: c.Args.Str("name"), ProviderKind: v1.ProviderKindDiskless})
+			return send(ctx, c, v1.StoragePool{
+				StoragePoolName: c.Args.Str("name"),
+				ProviderKind:    v1.ProviderKindDiskless,
+			})
 		},
 	}
 }
@@ -73,8 +83,11 @@ func createEbs() *cli.Command {
 			s.Pos("ebs_remote_name", "the EBS remote to use")
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return send(ctx, c, v1.StoragePool{StoragePoolName: c.Args.Str("name"), ProviderKind: v1.ProviderKindEbsInit,
-				Props: map[string]string{"StorDriver/EBS/Remote": c.Args.Str("ebs_remote_name")}})
+			return send(ctx, c, v1.StoragePool{
+				StoragePoolName: c.Args.Str("name"),
+				ProviderKind:    v1.ProviderKindEbsInit,
+				Props:           map[string]string{"StorDriver/EBS/Remote": c.Args.Str("ebs_remote_name")},
+			})
 		},
 	}
 }
@@ -89,7 +102,9 @@ func send(ctx context.Context, c *cli.Call, p v1.StoragePool) error {
 
 func remove() *cli.Command {
 	return &cli.Command{
-		Name: "delete", Aliases: []string{"d"}, Short: "Removes a storage pool from nodes, but keeps the volume group or zpool.",
+		Name:    "delete",
+		Aliases: []string{"d"},
+		Short:   "Removes a storage pool from nodes, but keeps the volume group or zpool.",
 		Args: func(s *args.Spec) {
 			s.Flag("-q,--quiet", "accepted for compatibility; has no effect").Hide()
 			s.Pos("node_name", "names of the nodes").OneOrMore()
@@ -108,7 +123,8 @@ func remove() *cli.Command {
 }
 
 func setProperty() *cli.Command {
-	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("name", "name of the pool")},
+	return cli.SetProperty([]cli.Positional{cli.Pos("node_name", "name of the node"),
+		cli.Pos("name", "name of the pool")},
 		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
 			return api.StoragePools.Modify(ctx, c.Args.Str("node_name"), c.Args.Str("name"),
 				v1.StoragePoolDefinitionModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
@@ -116,7 +132,8 @@ func setProperty() *cli.Command {
 }
 
 func listProperties() *cli.Command {
-	return cli.ListProperties([]cli.Positional{cli.Pos("node_name", "name of the node"), cli.Pos("storage_pool_name", "name of the pool")}, false,
+	return cli.ListProperties([]cli.Positional{cli.Pos("node_name", "name of the node"),
+		cli.Pos("storage_pool_name", "name of the pool")}, false,
 		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
 			api, err := c.API()
 			if err != nil {
@@ -132,6 +149,7 @@ func listProperties() *cli.Command {
 					return p.Props, nil
 				}
 			}
-			return nil, cli.Exitf(cli.ExitNotFound, "Storage pool '%s' on node '%s' not found on controller.", name, node)
+			return nil, cli.Exitf(cli.ExitNotFound, "Storage pool '%s' on node '%s' not found on controller.",
+				name, node)
 		})
 }

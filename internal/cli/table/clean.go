@@ -44,7 +44,7 @@ func (c *cleaner) clean(s string) string {
 			continue
 		}
 		r, n := utf8.DecodeRuneInString(s)
-		if isUnsafe(r) || r == utf8.RuneError && n == 1 {
+		if isUnsafe(r) || (r == utf8.RuneError && n == 1) {
 			r = '?'
 		}
 		out.WriteRune(r)

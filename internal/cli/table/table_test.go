@@ -52,7 +52,8 @@ func TestRender(t *testing.T) {
 `},
 		{"color", fill(table.Options{Color: true}, "bad"), "\n" +
 			"+---------------------------+\n| Node   | Two Words | Size |\n|===========================|\n" +
-			"| node2  | \x1b[1;31mbad      \x1b[0m |  100 |\n| node10 | \x1b[0;32mok       \x1b[0m |    1 |\n+---------------------------+\n"},
+			"| node2  | \x1b[1;31mbad      \x1b[0m |  100 |\n| node10 | \x1b[0;32mok       \x1b[0m |    1 |\n" +
+			"+---------------------------+\n"},
 		{"empty", table.New(table.Options{}).Columns("A"), "\n+---+\n| A |\n|===|\n+---+\n"},
 	}
 	for _, tt := range tests {

@@ -20,9 +20,12 @@ func Command() *cli.Command {
 
 func create() *cli.Command {
 	return &cli.Command{
-		Name: "create", Aliases: []string{"c"}, Short: "Creates a token and prints it. The token cannot be displayed again.",
+		Name:    "create",
+		Aliases: []string{"c"},
+		Short:   "Creates a token and prints it. The token cannot be displayed again.",
 		Args: func(s *args.Spec) {
-			s.Opt("--role", "role of the token (default: administrator)").Choose("reader", "pool-creator", "operator", "provisioner", "administrator").IgnoreCase()
+			s.Opt("--role", "role of the token (default: administrator)").Choose("reader", "pool-creator", "operator",
+				"provisioner", "administrator").IgnoreCase()
 			s.Opt("-g,--resource-groups", "restrict an operator to these resource groups").OneOrMore()
 			s.Opt("--expires", "first day on which the token is no longer valid (YYYY-MM-DD)")
 			s.Opt("--address", "the only IP address that the token may be used from")
@@ -33,8 +36,13 @@ func create() *cli.Command {
 			if err != nil {
 				return err
 			}
-			reply, err := api.Controller.CreateToken(ctx, v1.CreateAuthToken{Description: c.Args.Str("description"), Role: c.Args.Str("role"),
-				ResourceGroups: c.Args.List("resource-groups"), ExpiresAt: c.Args.Str("expires"), IpFilter: c.Args.Str("address")}, c.Opts()...)
+			reply, err := api.Controller.CreateToken(ctx, v1.CreateAuthToken{
+				Description:    c.Args.Str("description"),
+				Role:           c.Args.Str("role"),
+				ResourceGroups: c.Args.List("resource-groups"),
+				ExpiresAt:      c.Args.Str("expires"),
+				IpFilter:       c.Args.Str("address"),
+			}, c.Opts()...)
 			if err := c.Change(reply, err); err != nil {
 				return err
 			}
@@ -55,9 +63,10 @@ func list() *cli.Command {
 			cli.Pastable(s)
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) (v1.AuthTokenListResponse, error) {
-				return api.Controller.Tokens(ctx, o...)
-			}, nil, func(l v1.AuthTokenListResponse) error { return show(c, l.List) })
+			return cli.Fetch(c, cli.Wrapped,
+				func(api *client.Client, o ...client.Option) (v1.AuthTokenListResponse, error) {
+					return api.Controller.Tokens(ctx, o...)
+				}, nil, func(l v1.AuthTokenListResponse) error { return show(c, l.List) })
 		},
 	}
 }
@@ -78,7 +87,8 @@ func show(c *cli.Call, tokens []v1.AuthToken) error {
 		if len(a.ResourceGroups) > 0 {
 			role += " of " + strings.Join(a.ResourceGroups, ", ")
 		}
-		t.Strings(strconv.FormatInt(a.ID, 10), a.Description, role, a.IpFilter, day(a.CreatedAt), day(a.ExpiresAt), state)
+		t.Strings(strconv.FormatInt(a.ID, 10), a.Description, role, a.IpFilter, day(a.CreatedAt),
+			day(a.ExpiresAt), state)
 	}
 	return t.Render(c.Env.Out)
 }

@@ -12,7 +12,8 @@ import (
 func prerequisites(s v1.ClusterStatus, nodes []v1.Node) []string {
 	var out []string
 	if n := s.Resources.Unreachable + s.Resources.Degraded + s.Resources.Syncing; n > 0 {
-		out = append(out, fmt.Sprintf("%d resources are unreachable, degraded or syncing; see 'holdfast status', and wait until all are healthy.", n))
+		out = append(out, fmt.Sprintf("%d resources are unreachable, degraded or syncing; see 'holdfast status', "+
+			"and wait until all are healthy.", n))
 	}
 	var offline []string
 	for _, n := range satellites(nodes) {
@@ -21,9 +22,11 @@ func prerequisites(s v1.ClusterStatus, nodes []v1.Node) []string {
 		}
 	}
 	if len(offline) > 0 {
-		out = append(out, "These nodes are not online; bring them back online, or upgrade them before they return: "+strings.Join(offline, ", ")+".")
+		out = append(out, "These nodes are not online; bring them back online, or upgrade them before they return: "+
+			strings.Join(offline, ", ")+".")
 	}
-	return append(out, "Back up the database to a safe place with 'holdfast-controller db export FILE'. An older controller cannot read the database after a newer controller has changed it.")
+	return append(out, "Back up the database to a safe place with 'holdfast-controller db export FILE'. "+
+		"An older controller cannot read the database after a newer controller has changed it.")
 }
 
 // upgradeOrder returns the order in which to install a new version. Satellites are compatible with
@@ -41,9 +44,12 @@ func upgradeOrder(controller string, nodes []v1.Node) []string {
 	out := []string{"The controllers, standby controllers first. I/O continues while they are down."}
 	for _, v := range versions {
 		if v != "" && v != controller && len(versions) > 1 {
-			out = append(out, fmt.Sprintf("The satellites that still run version %s, one at a time: %s.", v, strings.Join(byVersion[v], ", ")))
+			out = append(out, fmt.Sprintf("The satellites that still run version %s, one at a time: %s.",
+				v, strings.Join(byVersion[v], ", ")))
 		}
 	}
-	return append(out, "All other satellites, one at a time. I/O continues meanwhile. Use 'holdfast upgrade check' to confirm that each node is online again before you upgrade the next.",
+	return append(out,
+		"All other satellites, one at a time. I/O continues meanwhile. Use 'holdfast upgrade check' to confirm that "+
+			"each node is online again before you upgrade the next.",
 		"The DRBD kernel module and the kernel require a reboot; move the workloads off the host first.")
 }

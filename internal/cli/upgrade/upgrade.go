@@ -17,7 +17,9 @@ func Command() *cli.Command {
 
 func check() *cli.Command {
 	return &cli.Command{
-		Name: "check", Aliases: []string{"c"}, Short: "Prints the running versions, whether the cluster is ready for an upgrade, and the upgrade order.",
+		Name:    "check",
+		Aliases: []string{"c"},
+		Short:   "Prints the running versions, whether the cluster is ready for an upgrade, and the upgrade order.",
 		Run: func(ctx context.Context, c *cli.Call) error {
 			api, err := c.API()
 			if err != nil {
@@ -37,7 +39,8 @@ func check() *cli.Command {
 			}
 			t := c.Table().Columns("Node", "Satellite", "DRBD", "drbd-utils", "State")
 			for _, n := range satellites(nodes) {
-				t.Strings(n.Name, n.Versions["satellite"], n.Versions["drbd"], n.Versions["drbd-utils"], n.ConnectionStatus)
+				t.Strings(n.Name, n.Versions["satellite"], n.Versions["drbd"], n.Versions["drbd-utils"],
+					n.ConnectionStatus)
 			}
 			c.Printf("The controller runs version %s.\n", version.Version)
 			if err := t.Render(c.Env.Out); err != nil {
@@ -46,7 +49,10 @@ func check() *cli.Command {
 			for _, part := range []struct {
 				title string
 				lines []string
-			}{{"First", prerequisites(status, nodes)}, {"Then upgrade in this order", upgradeOrder(version.Version, nodes)}} {
+			}{
+				{"First", prerequisites(status, nodes)},
+				{"Then upgrade in this order", upgradeOrder(version.Version, nodes)},
+			} {
 				if len(part.lines) > 0 {
 					c.Printf("\n%s:\n", part.title)
 				}
@@ -61,5 +67,7 @@ func check() *cli.Command {
 
 // satellites returns the nodes that run a satellite.
 func satellites(nodes []v1.Node) []v1.Node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n v1.Node) bool { return n.Type != "SATELLITE" && n.Type != "COMBINED" })
+	return slices.DeleteFunc(slices.Clone(nodes), func(n v1.Node) bool {
+		return n.Type != "SATELLITE" && n.Type != "COMBINED"
+	})
 }

@@ -49,9 +49,15 @@ type legacyVolumeState struct {
 func Legacy(list []v1.ResourceWithVolumes) any {
 	resources, states := []legacyResource{}, []legacyState{}
 	for _, r := range list {
-		lr := legacyResource{Name: r.Name, UUID: r.UUID, NodeName: r.NodeName,
+		lr := legacyResource{
+			Name:     r.Name,
+			UUID:     r.UUID,
+			NodeName: r.NodeName,
 			// Scripts rely on these lists being present even if they are empty.
-			Flags: append([]string{}, r.Flags...), Props: append([]cli.LegacyProp{}, cli.LegacyProps(r.Props)...), Volumes: []legacyVolume{}}
+			Flags:   append([]string{}, r.Flags...),
+			Props:   append([]cli.LegacyProp{}, cli.LegacyProps(r.Props)...),
+			Volumes: []legacyVolume{},
+		}
 		ls := legacyState{ResourceName: r.Name, NodeName: r.NodeName}
 		if r.State != nil {
 			ls.InUse = r.State.InUse

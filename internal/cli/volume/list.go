@@ -29,10 +29,12 @@ func List(name, alias string, fromFile bool) *cli.Command {
 			}
 		},
 		Run: func(ctx context.Context, c *cli.Call) error {
-			return cli.Fetch(c, cli.Wrapped, func(api *client.Client, o ...client.Option) ([]v1.ResourceWithVolumes, error) {
-				return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
-					client.Filter("storage_pools", c.Args.List("storage-pools")...), client.Filter("resources", c.Args.List("resources")...))...)
-			}, Legacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
+			return cli.Fetch(c, cli.Wrapped,
+				func(api *client.Client, o ...client.Option) ([]v1.ResourceWithVolumes, error) {
+					return api.Resources.View(ctx, append(o, client.Filter("nodes", c.Args.List("nodes")...),
+						client.Filter("storage_pools", c.Args.List("storage-pools")...),
+						client.Filter("resources", c.Args.List("resources")...))...)
+				}, Legacy, func(list []v1.ResourceWithVolumes) error { return show(c, list) })
 		},
 	}
 }
@@ -71,7 +73,8 @@ func show(c *cli.Call, list []v1.ResourceWithVolumes) error {
 
 func row(r v1.ResourceWithVolumes, v v1.Volume, usage table.Cell, repl bool) []table.Cell {
 	cells := []table.Cell{
-		table.Text(r.Name), table.Text(r.NodeName), table.Text(v.StoragePoolName), table.Text(cli.IntList([]int32{v.VolumeNumber}, "")),
+		table.Text(r.Name), table.Text(r.NodeName), table.Text(v.StoragePoolName),
+		table.Text(cli.IntList([]int32{v.VolumeNumber}, "")),
 		table.Text(Minor(v)), table.Text(v.DevicePath), table.Text(allocated(v)), usage, stateCell(r, v),
 	}
 	if repl {

@@ -178,7 +178,13 @@ func SkipDisk(r v1.ResourceWithVolumes) string {
 	if p == nil || p.Value != "True" {
 		return ""
 	}
-	short := map[string]string{"SATELLITE": "C", "NODE": "N", "RESOURCE_DEFINITION": "RD", "RESOURCE": "R", "STORAGEPOOL": "SP"}
+	short := map[string]string{
+		"SATELLITE":           "C",
+		"NODE":                "N",
+		"RESOURCE_DEFINITION": "RD",
+		"RESOURCE":            "R",
+		"STORAGEPOOL":         "SP",
+	}
 	name := func(t string) string {
 		if s, ok := short[t]; ok {
 			return s

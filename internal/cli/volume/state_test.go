@@ -11,7 +11,9 @@ func TestBlockedReason(t *testing.T) {
 		"":                          {},
 		"no quorum":                 {NoQuorum: true},
 		"I/O suspended (no quorum)": {NoQuorum: true, Suspended: []string{"quorum"}},
-		"I/O suspended (no UpToDate replica reachable, resize, snapshot or suspend-io)": {Suspended: []string{"no-data", "user"}},
+		"I/O suspended (no UpToDate replica reachable, resize, snapshot or suspend-io)": {
+			Suspended: []string{"no-data", "user"},
+		},
 	} {
 		if got := BlockedReason(v1.ResourceWithVolumes{Resource: v1.Resource{State: state}}); got != want {
 			t.Errorf("BlockedReason(%+v) = %q, want %q", state, got, want)

@@ -23,10 +23,12 @@ func object() []cli.Positional {
 }
 
 func setProperty() *cli.Command {
-	cmd := cli.SetProperty(object(), func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
-		return api.Resources.ModifyVolume(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"), int32(c.Args.Int("volume_number")),
-			v1.VolumeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
-	})
+	cmd := cli.SetProperty(object(),
+		func(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPatch) (*client.Reply, error) {
+			return api.Resources.ModifyVolume(ctx, c.Args.Str("resource_name"), c.Args.Str("node_name"),
+				int32(c.Args.Int("volume_number")),
+				v1.VolumeModify{OverrideProps: p.Override, DeleteProps: p.Delete}, c.Opts()...)
+		})
 	return withNumber(cmd)
 }
 
@@ -41,26 +43,28 @@ func withNumber(cmd *cli.Command) *cli.Command {
 }
 
 func listProperties() *cli.Command {
-	return withNumber(cli.ListProperties(object(), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		api, err := c.API()
-		if err != nil {
-			return nil, err
-		}
-		node, res := c.Args.Str("node_name"), c.Args.Str("resource_name")
-		list, err := api.Resources.View(ctx, client.Filter("nodes", node), client.Filter("resources", res))
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range list {
-			if !cli.SameName(r.Name, res) || !cli.SameName(r.NodeName, node) {
-				continue
+	return withNumber(cli.ListProperties(object(), false,
+		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
+			api, err := c.API()
+			if err != nil {
+				return nil, err
 			}
-			for _, v := range r.Volumes {
-				if int64(v.VolumeNumber) == c.Args.Int("volume_number") {
-					return v.Props, nil
+			node, res := c.Args.Str("node_name"), c.Args.Str("resource_name")
+			list, err := api.Resources.View(ctx, client.Filter("nodes", node), client.Filter("resources", res))
+			if err != nil {
+				return nil, err
+			}
+			for _, r := range list {
+				if !cli.SameName(r.Name, res) || !cli.SameName(r.NodeName, node) {
+					continue
+				}
+				for _, v := range r.Volumes {
+					if int64(v.VolumeNumber) == c.Args.Int("volume_number") {
+						return v.Props, nil
+					}
 				}
 			}
-		}
-		return nil, cli.Exitf(cli.ExitNotFound, "Volume %d of resource '%s' on node '%s' not found on controller.", c.Args.Int("volume_number"), res, node)
-	}))
+			return nil, cli.Exitf(cli.ExitNotFound, "Volume %d of resource '%s' on node '%s' not found on controller.",
+				c.Args.Int("volume_number"), res, node)
+		}))
 }

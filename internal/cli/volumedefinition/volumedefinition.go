@@ -16,8 +16,11 @@ import (
 // Command returns the volume-definition command.
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "volume-definition", Aliases: []string{"vd"}, Short: "Manages the volumes of resource definitions.",
-		Sub: []*cli.Command{create(), remove(), list(), listProperties(), setProperty(), options(), setSize(), passphrase()},
+		Name:    "volume-definition",
+		Aliases: []string{"vd"},
+		Short:   "Manages the volumes of resource definitions.",
+		Sub: []*cli.Command{create(), remove(), list(), listProperties(), setProperty(), options(), setSize(),
+			passphrase()},
 	}
 }
 
@@ -30,7 +33,8 @@ func create() *cli.Command {
 			s.Opt("-m,--minor", "DRBD minor number").Range(0, 1048575)
 			s.Flag("--encrypt", "encrypt the volume")
 			s.Flag("--gross", "the size refers to the backing storage, including metadata")
-			s.Opt("--passphrase", "passphrase of an encrypted volume; prompted for if no value is given").Optional().Secret()
+			s.Opt("--passphrase", "passphrase of an encrypted volume; prompted for if no value is given").
+				Optional().Secret()
 			s.Pos("resource_name", "name of the resource definition")
 			s.Pos("size", "size of the volume, in GiB unless a unit is given")
 		},
@@ -58,7 +62,11 @@ func create() *cli.Command {
 				return err
 			}
 			return c.Change(api.VolumeDefinitions.Create(ctx, c.Args.Str("resource_name"),
-				v1.VolumeDefinitionCreate{VolumeDefinition: d, DRBDMinorNumber: c.Args.Int32("minor"), Passphrase: secret}, c.Opts()...))
+				v1.VolumeDefinitionCreate{
+					VolumeDefinition: d,
+					DRBDMinorNumber:  c.Args.Int32("minor"),
+					Passphrase:       secret,
+				}, c.Opts()...))
 		},
 	}
 }
@@ -157,33 +165,41 @@ func change(ctx context.Context, c *cli.Call, api *client.Client, p cli.PropsPat
 func setProperty() *cli.Command { return withNumber(cli.SetProperty(object("resource_name"), change)) }
 
 func options() *cli.Command {
-	return withNumber(cli.DRBDOptions("drbd-options", "opt", object("resource_name"), []cli.Section{cli.SectionDisk}, change))
+	return withNumber(cli.DRBDOptions("drbd-options", "opt", object("resource_name"),
+		[]cli.Section{cli.SectionDisk}, change))
 }
 
-func definitions(ctx context.Context, names []string) func(*client.Client, ...client.Option) ([]v1.ResourceDefinition, error) {
+func definitions(
+	ctx context.Context, names []string,
+) func(*client.Client, ...client.Option) ([]v1.ResourceDefinition, error) {
 	return func(api *client.Client, o ...client.Option) ([]v1.ResourceDefinition, error) {
-		return api.ResourceDefinitions.List(ctx, append(o, client.Filter("resource_definitions", names...), client.WithVolumeDefinitions())...)
+		return api.ResourceDefinitions.List(ctx,
+			append(o, client.Filter("resource_definitions", names...), client.WithVolumeDefinitions())...)
 	}
 }
 
 func listProperties() *cli.Command {
-	return withNumber(cli.ListProperties(object("resource_definition"), false, func(ctx context.Context, c *cli.Call) (map[string]string, error) {
-		name := c.Args.Str("resource_definition")
-		list, _, err := cli.Read(c, definitions(ctx, []string{name}))
-		if err != nil {
-			return nil, err
-		}
-		d, err := cli.FindByName(list, "Resource definition", name, func(d v1.ResourceDefinition) string { return d.Name })
-		if err != nil {
-			return nil, err
-		}
-		for _, v := range d.VolumeDefinitions {
-			if v.VolumeNumber != nil && *v.VolumeNumber == number(c) {
-				return v.Props, nil
+	return withNumber(cli.ListProperties(object("resource_definition"), false,
+		func(ctx context.Context, c *cli.Call) (map[string]string, error) {
+			name := c.Args.Str("resource_definition")
+			list, _, err := cli.Read(c, definitions(ctx, []string{name}))
+			if err != nil {
+				return nil, err
 			}
-		}
-		return nil, cli.Exitf(cli.ExitNotFound, "Volume definition %d of resource '%s' not found on controller.", number(c), name)
-	}))
+			d, err := cli.FindByName(list, "Resource definition", name, func(d v1.ResourceDefinition) string {
+				return d.Name
+			})
+			if err != nil {
+				return nil, err
+			}
+			for _, v := range d.VolumeDefinitions {
+				if v.VolumeNumber != nil && *v.VolumeNumber == number(c) {
+					return v.Props, nil
+				}
+			}
+			return nil, cli.Exitf(cli.ExitNotFound, "Volume definition %d of resource '%s' not found on controller.",
+				number(c), name)
+		}))
 }
 
 func list() *cli.Command {
@@ -224,7 +240,8 @@ func show(c *cli.Call, list []v1.ResourceDefinition) error {
 			if cli.HasFlag(v.Flags, "GROSS_SIZE") {
 				gross = "+"
 			}
-			cells = append(cells, table.Text(nr), table.Text(minor(v)), table.Text(cli.FormatSize(v.SizeKiB)), table.Text(gross), state(v.Flags))
+			cells = append(cells, table.Text(nr), table.Text(minor(v)), table.Text(cli.FormatSize(v.SizeKiB)),
+				table.Text(gross), state(v.Flags))
 			t.Row(append(cells, c.PropCells(v.Props)...)...)
 		}
 	}

@@ -25,7 +25,9 @@ func Command() *cli.Command {
 	}
 }
 
-func watchCommand(name, alias, short string, declare func(*args.Spec), list func(context.Context, *cli.Call) error) *cli.Command {
+func watchCommand(
+	name, alias, short string, declare func(*args.Spec), list func(context.Context, *cli.Call) error,
+) *cli.Command {
 	return &cli.Command{
 		Name: name, Aliases: []string{alias}, Short: short,
 		Args: func(s *args.Spec) {

@@ -15,13 +15,21 @@ import (
 )
 
 // runWatch runs a watch command. It calls between after each poll, with the number of that poll.
-func runWatch(t *testing.T, ctx context.Context, srv *clitest.Server, between func(n int), args ...string) (code int, out, errOut string) {
+func runWatch(
+	t *testing.T, ctx context.Context, srv *clitest.Server, between func(n int), args ...string,
+) (code int, out, errOut string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	polls := 0
 	app := &cli.App{Prog: "holdfast", Version: "1", Commands: []*cli.Command{watch.Command()}, Env: cli.Env{
-		Out: &stdout, Err: &stderr, In: strings.NewReader(""), Getenv: func(string) string { return "" }, Width: 80, Now: time.Now,
-		Sleep: func(time.Duration) { polls++; between(polls) }, Files: cli.Files{Root: t.TempDir()},
+		Out:        &stdout,
+		Err:        &stderr,
+		In:         strings.NewReader(""),
+		Getenv:     func(string) string { return "" },
+		Width:      80,
+		Now:        time.Now,
+		Sleep:      func(time.Duration) { polls++; between(polls) },
+		Files:      cli.Files{Root: t.TempDir()},
 		LookupHost: func(string) ([]string, error) { return nil, errors.New("no DNS in this test") },
 	}}
 	code = app.Run(ctx, append([]string{"--no-color", "--controllers", srv.Address()}, args...))

@@ -38,7 +38,14 @@ const defaultSSH = "ssh -l root -o BatchMode=yes -o ConnectTimeout=10"
 // Adopt implements the "adopt" subcommand. It reads the controller's configuration from the same location as
 // the systemd unit.
 func Adopt(st daemon.Streams, args []string) int {
-	s := &switchover.Switchover{Run: linstordb.Execute, IsLocal: isLocal, ReadBinary: readBinary, Version: version.Get().String(), Confirm: confirmDatabase, Out: st.Out}
+	s := &switchover.Switchover{
+		Run:        linstordb.Execute,
+		IsLocal:    isLocal,
+		ReadBinary: readBinary,
+		Version:    version.Get().String(),
+		Confirm:    confirmDatabase,
+		Out:        st.Out,
+	}
 	subcommand, file, err := parseAdoptArgs(s, args)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(st.Out, adoptUsage)
@@ -67,7 +74,10 @@ func parseAdoptArgs(s *switchover.Switchover, args []string) (subcommand, file s
 	flags := flag.NewFlagSet("adopt", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.BoolVar(&s.Accept, "accept", false, "")
-	flags.Func("without", "", func(v string) error { s.Without = append(s.Without, strings.Split(v, ",")...); return nil })
+	flags.Func("without", "", func(v string) error {
+		s.Without = append(s.Without, strings.Split(v, ",")...)
+		return nil
+	})
 	ssh := flags.String("ssh", "", "")
 	var positional []string
 	for err = flags.Parse(args); err == nil && flags.NArg() > 0; err = flags.Parse(flags.Args()[1:]) {
@@ -80,13 +90,21 @@ func parseAdoptArgs(s *switchover.Switchover, args []string) (subcommand, file s
 		return "", "", errors.New("missing subcommand")
 	}
 	s.SSH = strings.Fields(cmp.Or(strings.TrimSpace(*ssh), defaultSSH))
-	if maxArgs := map[string]int{"inspect": 2, "shadow": 2, "switch": 1, "revert": 1, "status": 1}[positional[0]]; len(positional) > maxArgs {
+	if maxArgs := map[string]int{
+		"inspect": 2,
+		"shadow":  2,
+		"switch":  1,
+		"revert":  1,
+		"status":  1,
+	}[positional[0]]; len(positional) > maxArgs {
 		return "", "", fmt.Errorf("unexpected argument %q", positional[maxArgs])
 	}
 	return positional[0], strings.Join(positional[1:], ""), nil
 }
 
-func runAdopt(ctx context.Context, s *switchover.Switchover, db linstordb.Databases, subcommand, file string) (err error) {
+func runAdopt(
+	ctx context.Context, s *switchover.Switchover, db linstordb.Databases, subcommand, file string,
+) (err error) {
 	switch subcommand {
 	case "inspect", "shadow":
 		conv, err := linstordb.Read(ctx, cmp.Or(file, linstordb.H2File(db.Settings)), db.Settings.MasterPassphrase)

@@ -30,7 +30,8 @@ func findBinary(name string) (string, error) {
 	}
 	path, err := exec.LookPath(name)
 	if err != nil {
-		return "", fmt.Errorf("%w; run this command from the unpacked Holdfast archive, which contains all binaries", err)
+		return "", fmt.Errorf("%w; run this command from the unpacked Holdfast archive, which contains all binaries",
+			err)
 	}
 	return path, nil
 }

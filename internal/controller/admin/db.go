@@ -229,7 +229,10 @@ func (d dbCommand) importDocument(ctx context.Context, in io.Reader) error {
 		fmt.Fprintf(d.Out, "the previous database was saved to %s\n", r.Backup)
 	}
 	if r.SafeModeReason != "" {
-		fmt.Fprintf(d.Out, "The controller will start in safe mode: %s.\nStart it, review the pending changes with 'linstor controller compare', and confirm them there.\n", r.SafeModeReason)
+		fmt.Fprintf(d.Out,
+			"The controller will start in safe mode: %s.\nStart it, "+
+				"review the pending changes with 'linstor controller compare', and confirm them there.\n",
+			r.SafeModeReason)
 	}
 	return nil
 }

@@ -20,8 +20,10 @@ func (d dbCommand) move(ctx context.Context, c *config.Controller) error {
 		return &config.UsageError{Message: dbUsage}
 	}
 	if dbconfig.MemberDir(c).IsMember() {
-		return apierror.New(v1.FailInvalidRequest, "The database was not moved.").Because("the controllers use the embedded etcd database").
-			Fix("Remove the other members and run 'holdfast-controller member dissolve' before you change the [db] section.")
+		return apierror.New(v1.FailInvalidRequest, "The database was not moved.").
+			Because("the controllers use the embedded etcd database").
+			Fix("Remove the other members and run 'holdfast-controller member dissolve' before you change the " +
+				"[db] section.")
 	}
 	err := controlRequest{Verb: "move", To: c.DB.RedactedURL(), Force: d.force}.send(ctx, c, d.Out)
 	if errors.Is(err, errNotRunning) {
@@ -48,7 +50,8 @@ func (d dbCommand) exportLinstor(ctx context.Context, passphrase string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.Out, "exported for LINSTOR: %d nodes, %d storage pools, %d resource definitions, %d resources\n", w.Nodes.Len(), w.Pools.Len(), w.Definitions.Len(), w.Resources.Len())
+	fmt.Fprintf(d.Out, "exported for LINSTOR: %d nodes, %d storage pools, %d resource definitions, %d resources\n",
+		w.Nodes.Len(), w.Pools.Len(), w.Definitions.Len(), w.Resources.Len())
 	for _, f := range findings {
 		fmt.Fprintf(d.Out, "note: %s\n", f)
 	}

@@ -30,7 +30,8 @@ func (d dbCommand) restoreToTime(ctx context.Context, backupDir string) error {
 	if err := dbadmin.Write(&out, state, at); err != nil {
 		return err
 	}
-	fmt.Fprintf(d.Out, "restoring revision %d, the last one up to %s in this host's backups and change log\n", state.Rev, at.Format(time.DateTime))
+	fmt.Fprintf(d.Out, "restoring revision %d, the last one up to %s in this host's backups and change log\n",
+		state.Rev, at.Format(time.DateTime))
 	return d.importDocument(ctx, &out)
 }
 
@@ -41,5 +42,6 @@ func parseTime(text string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is not a valid time.", text).Because("its format is not recognized").Fix(`Use a format such as "2026-12-24 18:00".`)
+	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is not a valid time.", text).
+		Because("its format is not recognized").Fix(`Use a format such as "2026-12-24 18:00".`)
 }

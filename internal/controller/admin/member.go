@@ -45,7 +45,8 @@ func Member(st daemon.Streams, args []string) int {
 	m := memberCommand{Streams: st, settings: c, dir: dbconfig.MemberDir(c)}
 	switch n := len(c.Args); {
 	case c.DB.IsRemote():
-		err = fmt.Errorf("the controllers share the external database %s; to add a controller, start it with the same settings", c.DB.RedactedURL())
+		err = fmt.Errorf("the controllers share the external database %s; to add a controller, "+
+			"start it with the same settings", c.DB.RedactedURL())
 	case verb == "init" && n <= 1:
 		err = m.create(ctx)
 	case verb == "add" && (n == 1 || n == 2):
@@ -100,7 +101,8 @@ func (m memberCommand) dissolve(ctx context.Context) error {
 		return err
 	}
 	if len(members) > 1 {
-		return fmt.Errorf("there are %d members; remove the other members first with 'holdfast-controller member remove NAME'", len(members))
+		return fmt.Errorf("there are %d members; remove the other members first with 'holdfast-controller member "+
+			"remove NAME'", len(members))
 	}
 	return controlRequest{Verb: "dissolve"}.send(ctx, m.settings, m.Out)
 }
@@ -111,7 +113,8 @@ func (m memberCommand) add(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Err, "On %s, run 'holdfast-controller member join' with this invitation on standard input, then start the controller. Keep the invitation secret.\n", name)
+	fmt.Fprintf(m.Err, "On %s, run 'holdfast-controller member join' with this invitation on standard input, "+
+		"then start the controller. Keep the invitation secret.\n", name)
 	fmt.Fprintln(m.Out, invitation)
 	return nil
 }
@@ -121,7 +124,8 @@ func (m memberCommand) join() error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Out, "This host is now the controller %s. Start it with: systemctl enable --now holdfast-controller\n", name)
+	fmt.Fprintf(m.Out,
+		"This host is now the controller %s. Start it with: systemctl enable --now holdfast-controller\n", name)
 	return nil
 }
 
@@ -129,7 +133,9 @@ func (m memberCommand) remove(ctx context.Context) error {
 	if err := m.dir.Remove(ctx, m.settings.Args[0]); err != nil {
 		return err
 	}
-	fmt.Fprintf(m.Out, "Member %s was removed. Disable the controller on that host and remove it from the clients' controller lists. You can then delete its directory %s.\n", m.settings.Args[0], m.dir)
+	fmt.Fprintf(m.Out,
+		"Member %s was removed. Disable the controller on that host and remove it from the clients' controller "+
+			"lists. You can then delete its directory %s.\n", m.settings.Args[0], m.dir)
 	return nil
 }
 
@@ -149,6 +155,8 @@ func (m memberCommand) forceNewCluster(ctx context.Context) error {
 	if err := m.dir.ForceNewCluster(ctx, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
-	fmt.Fprintln(m.Out, "This host is now the only controller. Start it. Delete the member directory on the former members before you start them again.")
+	fmt.Fprintln(m.Out,
+		"This host is now the only controller. Start it. Delete the member directory on the former members before "+
+			"you start them again.")
 	return nil
 }

@@ -63,7 +63,9 @@ type Configure func(*config.Controller, *slog.Logger, *slog.LevelVar) (server.Co
 // Supervise runs the controller until ctx is canceled, and restarts it on another database when
 // 'db move' or a 'member' command asks for that. args are the daemon's arguments, which are read again
 // before a move.
-func Supervise(ctx context.Context, args []string, settings *config.Controller, cfg server.Config, configure Configure) error {
+func Supervise(
+	ctx context.Context, args []string, settings *config.Controller, cfg server.Config, configure Configure,
+) error {
 	reload := func() (*config.Controller, error) { return Load(args) }
 	return (&supervisor{settings: settings, reload: reload, configure: configure, cfg: cfg}).run(ctx)
 }
@@ -79,7 +81,10 @@ func (s *supervisor) run(ctx context.Context) error {
 	defer ports.Close()
 	// Only a controller that has acquired the database may take over the socket.
 	listen, ready := sync.OnceFunc(func() { s.listen(ctx) }), s.cfg.Ready
-	s.cfg.Ports, s.cfg.Ready, s.requests = &ports, func(addr string) { listen(); ready(addr) }, make(chan controlRequest)
+	s.cfg.Ports, s.cfg.Ready, s.requests = &ports, func(addr string) {
+		listen()
+		ready(addr)
+	}, make(chan controlRequest)
 	for {
 		req, err := s.runUntilRequest(ctx)
 		if req == nil || err != nil {
@@ -100,7 +105,8 @@ func (s *supervisor) listen(ctx context.Context) {
 		l, err = net.Listen("unix", path)
 	}
 	if err != nil {
-		s.cfg.Log.Info("cannot open the control socket; the database cannot be moved while this controller is running", "err", err)
+		s.cfg.Log.Info("cannot open the control socket; the database cannot be moved while this controller is running",
+			"err", err)
 		return
 	}
 	context.AfterFunc(ctx, func() { _ = l.Close() })
@@ -157,7 +163,8 @@ func (s *supervisor) handle(ctx context.Context, req controlRequest) error {
 			resp.Error += "\n  " + f.Correction
 		}
 		if moveCtx.Err() != nil {
-			resp.Error += "\n  API requests cannot be paused any longer. Stop the controller, and use 'db export' and 'db import'."
+			resp.Error += "\n  API requests cannot be paused any longer. Stop the controller, " +
+				"and use 'db export' and 'db import'."
 		}
 	}
 	_ = json.NewEncoder(req.conn).Encode(resp) // the client may have exited
@@ -196,7 +203,8 @@ func (req controlRequest) send(ctx context.Context, c *config.Controller, w io.W
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	var resp controlResponse
 	if err := errors.Join(json.NewEncoder(conn).Encode(req), json.NewDecoder(conn).Decode(&resp)); err != nil {
-		return fmt.Errorf("cannot determine whether the database was moved; run the command again once the controller is running: %w", err)
+		return fmt.Errorf("cannot determine whether the database was moved; "+
+			"run the command again once the controller is running: %w", err)
 	}
 	if resp.Error != "" {
 		return fmt.Errorf("the controller continues to use its current database: %s", resp.Error)

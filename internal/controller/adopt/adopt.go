@@ -40,7 +40,8 @@ func CheckBlocking(findings []Finding) error {
 	if i < 0 {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidRequest, "The cluster cannot be migrated.").Because("%s: %s", findings[i].Object, findings[i].Reason).Fix("%s", findings[i].Remedy)
+	return apierror.New(v1.FailInvalidRequest, "The cluster cannot be migrated.").
+		Because("%s: %s", findings[i].Object, findings[i].Reason).Fix("%s", findings[i].Remedy)
 }
 
 // layerFindings reports layers whose devices cannot be migrated between LINSTOR and Holdfast.
@@ -98,7 +99,8 @@ func Read(r io.Reader) (*Dump, error) {
 }
 
 func invalidDump(reason string, args ...any) error {
-	return apierror.New(v1.FailInvalidDbExportFile, "The file cannot be imported; nothing was changed.").Because("%s", printable(fmt.Sprintf(reason, args...))).
+	return apierror.New(v1.FailInvalidDbExportFile, "The file cannot be imported; nothing was changed.").
+		Because("%s", printable(fmt.Sprintf(reason, args...))).
 		Fix("Use a complete, unmodified file written by LINSTOR's 'linstor-database export-db FILE'.")
 }
 
@@ -118,9 +120,11 @@ func Convert(d *Dump, tx *model.Tx) ([]Finding, error) {
 	c := &conversion{tables: t, tx: tx, names: displayNamesOf(t), props: propsOf(t)}
 	if !strings.HasPrefix(d.Version, testedVersion+".") {
 		c.addFinding("LINSTOR "+d.Version, "the conversion has been verified for version "+testedVersion+" only",
-			"Review the output of 'linstor controller compare' carefully before you confirm. It is safer to upgrade LINSTOR to "+testedVersion+" first.")
+			"Review the output of 'linstor controller compare' carefully before you confirm. "+
+				"It is safer to upgrade LINSTOR to "+testedVersion+" first.")
 	}
-	for _, step := range []func() error{c.controller, c.nodes, c.pools, c.groups, c.definitions, c.resources, c.connections, c.miscObjects} {
+	for _, step := range []func() error{c.controller, c.nodes, c.pools, c.groups, c.definitions, c.resources,
+		c.connections, c.miscObjects} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -152,7 +156,12 @@ func danglingReference(kind, name string) error {
 type displayNames struct{ nodes, pools, groups, definitions map[string]string }
 
 func displayNamesOf(t *tables) displayNames {
-	n := displayNames{nodes: map[string]string{}, pools: map[string]string{}, groups: map[string]string{}, definitions: map[string]string{}}
+	n := displayNames{
+		nodes:       map[string]string{},
+		pools:       map[string]string{},
+		groups:      map[string]string{},
+		definitions: map[string]string{},
+	}
 	for _, r := range t.Nodes {
 		n.nodes[r.Key] = r.Name
 	}

@@ -145,7 +145,8 @@ func label(v any, index int) string {
 		return fmt.Sprint(index)
 	}
 	var parts []string
-	for _, k := range []string{"resource_name", "name", "type", "storage_pool_name", "node_name", "node_a", "node_b", "volume_number", "remote_name", "schedule_name", "path"} {
+	for _, k := range []string{"resource_name", "name", "type", "storage_pool_name", "node_name", "node_a", "node_b",
+		"volume_number", "remote_name", "schedule_name", "path"} {
 		if o[k] != nil {
 			parts = append(parts, fmt.Sprint(o[k]))
 		}
@@ -200,12 +201,18 @@ func TestFindings(t *testing.T) {
 		got = append(got, f.String())
 	}
 	want := []string{
-		"resource 'doomed' on node 'Delta': LINSTOR was deleting it; it is imported as a regular replica. Delete it again with 'resource delete Delta doomed'.",
-		"resource 'going' on node 'n1': LINSTOR was deleting it; it is imported as a regular replica. Delete it again with 'resource delete n1 going'.",
-		"resource 'lun' on node 'n1': its storage pool is shared without external locking. Move its data to a pool that is protected by lvmlockd first.",
-		"resource 'lun' on node 'n2': it shares its volumes with node 'n1'. Delete the inactive replica first, and add it again afterwards.",
-		"resource 'web01' on node 'n3': LINSTOR was deleting it; it is imported as a regular replica. Delete it again with 'resource delete n3 web01'.",
-		"resource definition 'going': LINSTOR was deleting, restoring or cloning it; it is imported with its current replicas. Check it with 'resource list -r going', and delete it if it is not needed.",
+		"resource 'doomed' on node 'Delta': LINSTOR was deleting it; it is imported as a regular replica. " +
+			"Delete it again with 'resource delete Delta doomed'.",
+		"resource 'going' on node 'n1': LINSTOR was deleting it; it is imported as a regular replica. " +
+			"Delete it again with 'resource delete n1 going'.",
+		"resource 'lun' on node 'n1': its storage pool is shared without external locking. " +
+			"Move its data to a pool that is protected by lvmlockd first.",
+		"resource 'lun' on node 'n2': it shares its volumes with node 'n1'. Delete the inactive replica first, " +
+			"and add it again afterwards.",
+		"resource 'web01' on node 'n3': LINSTOR was deleting it; it is imported as a regular replica. " +
+			"Delete it again with 'resource delete n3 web01'.",
+		"resource definition 'going': LINSTOR was deleting, restoring or cloning it; it is imported with its current " +
+			"replicas. Check it with 'resource list -r going', and delete it if it is not needed.",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("findings (-want +got):\n%s", diff)
@@ -220,20 +227,31 @@ func TestInvalidDumpIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"empty":                    {"", "not a complete JSON document"},
-		"truncated":                {string(valid[:len(valid)/2]), "not a complete JSON document"},
-		"other format":             {`{"format":"x"}`, "linstor_version"},
-		"no tables":                {`{"linstor_version":"1"}`, "no table NODES"},
-		"two documents":            {string(valid) + string(valid), "unexpected data follows"},
-		"string instead of number": {strings.Replace(string(valid), `"vlm_size":65536`, `"vlm_size":"much"`, 1), "table VOLUME_DEFINITIONS"},
-		"missing pool":             {strings.Replace(string(valid), `"pool_name":"SAN","pool_dsp_name"`, `"pool_name":"SAM","pool_dsp_name"`, 1), "'SAN'"},
+		"empty":         {"", "not a complete JSON document"},
+		"truncated":     {string(valid[:len(valid)/2]), "not a complete JSON document"},
+		"other format":  {`{"format":"x"}`, "linstor_version"},
+		"no tables":     {`{"linstor_version":"1"}`, "no table NODES"},
+		"two documents": {string(valid) + string(valid), "unexpected data follows"},
+		"string instead of number": {strings.Replace(string(valid), `"vlm_size":65536`, `"vlm_size":"much"`, 1),
+			"table VOLUME_DEFINITIONS"},
+		"missing pool": {
+			strings.Replace(string(valid), `"pool_name":"SAN","pool_dsp_name"`, `"pool_name":"SAM","pool_dsp_name"`, 1),
+			"'SAN'",
+		},
 		"missing group": {strings.Replace(string(valid), `"resource_group_name":"BASIC","resource_group_dsp_name"`,
 			`"resource_group_name":"BASE","resource_group_dsp_name"`, 1), "'BASIC'"},
-		"missing table":           {strings.Replace(string(valid), `"name":"LAYER_STORAGE_VOLUMES"`, `"name":"LAYER_ST"`, 1), "no table LAYER_STORAGE_VOLUMES"},
-		"negative size":           {strings.Replace(string(valid), `"vlm_size":65536`, `"vlm_size":-5`, 1), "size of -5 KiB"},
-		"replica on unknown node": {strings.Replace(string(valid), `"node_name":"N1","node_dsp_name"`, `"node_name":"N9","node_dsp_name"`, 1), "node 'N1'"},
-		"duplicate minor number":  {duplicateNumber(t, string(valid), `"vlm_minor_nr":`), "minor number"},
-		"duplicate node ID":       {duplicateNumber(t, string(valid), `"node_id":`), "node ID"},
+		"missing table": {
+			strings.Replace(string(valid), `"name":"LAYER_STORAGE_VOLUMES"`, `"name":"LAYER_ST"`, 1),
+			"no table LAYER_STORAGE_VOLUMES",
+		},
+		"negative size": {strings.Replace(string(valid), `"vlm_size":65536`, `"vlm_size":-5`, 1),
+			"size of -5 KiB"},
+		"replica on unknown node": {
+			strings.Replace(string(valid), `"node_name":"N1","node_dsp_name"`, `"node_name":"N9","node_dsp_name"`, 1),
+			"node 'N1'",
+		},
+		"duplicate minor number": {duplicateNumber(t, string(valid), `"vlm_minor_nr":`), "minor number"},
+		"duplicate node ID":      {duplicateNumber(t, string(valid), `"node_id":`), "node ID"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, err := adopt.Read(strings.NewReader(c.text))

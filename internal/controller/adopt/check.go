@@ -59,7 +59,8 @@ func (t *tables) checkNodeIDs() error {
 		}
 		nodeID := id{layer.Resource, r.NodeID}
 		if other, ok := taken[nodeID]; ok {
-			return invalidDump("resource '%s' has DRBD node ID %d on both '%s' and '%s'", layer.Resource, r.NodeID, other, layer.Node)
+			return invalidDump("resource '%s' has DRBD node ID %d on both '%s' and '%s'",
+				layer.Resource, r.NodeID, other, layer.Node)
 		}
 		taken[nodeID] = layer.Node
 	}
@@ -70,11 +71,19 @@ func (t *tables) checkNodeIDs() error {
 func (t *tables) checkFields() error {
 	return cmp.Or(
 		checkRows("NODES", t.Nodes, func(r nodeRow) *apierror.Error { return name.CheckNode(r.Name) }),
-		checkRows("NODE_NET_INTERFACES", t.Interfaces, func(r interfaceRow) *apierror.Error { return name.CheckAddress(r.Address) }),
-		checkRows("STOR_POOL_DEFINITIONS", t.PoolDefinitions, func(r poolDefRow) *apierror.Error { return name.CheckStoragePool(r.Name) }),
-		checkRows("RESOURCE_GROUPS", t.Groups, func(r groupRow) *apierror.Error { return name.CheckResourceGroup(r.Name) }),
+		checkRows("NODE_NET_INTERFACES", t.Interfaces, func(r interfaceRow) *apierror.Error {
+			return name.CheckAddress(r.Address)
+		}),
+		checkRows("STOR_POOL_DEFINITIONS", t.PoolDefinitions, func(r poolDefRow) *apierror.Error {
+			return name.CheckStoragePool(r.Name)
+		}),
+		checkRows("RESOURCE_GROUPS", t.Groups, func(r groupRow) *apierror.Error {
+			return name.CheckResourceGroup(r.Name)
+		}),
 		checkRows("FILES", t.Files, func(r externalFileRow) *apierror.Error { return name.CheckExternalFile(r.Path) }),
-		checkRows("LAYER_DRBD_RESOURCES", t.DRBDResources, func(r drbdRow) *apierror.Error { return name.CheckNodeID(r.NodeID) }),
+		checkRows("LAYER_DRBD_RESOURCES", t.DRBDResources, func(r drbdRow) *apierror.Error {
+			return name.CheckNodeID(r.NodeID)
+		}),
 		checkRows("RESOURCE_DEFINITIONS", t.Definitions, func(r definitionRow) *apierror.Error {
 			if r.Snapshot != "" {
 				return name.CheckSnapshot(r.SnapshotName)
@@ -129,7 +138,8 @@ func (t *tables) checkKeys() error {
 		}
 	}
 	for _, r := range t.Layers {
-		if r.Kind == string(v1.LayerTypeLuks) && r.Suffix == "" && keys[r.ID] < needed[location{r.Node, r.Resource, r.Snapshot}] {
+		if r.Kind == string(v1.LayerTypeLuks) && r.Suffix == "" &&
+			keys[r.ID] < needed[location{r.Node, r.Resource, r.Snapshot}] {
 			return invalidDump("resource '%s' on node '%s' is encrypted, but a key is missing", r.Resource, r.Node)
 		}
 	}
@@ -149,7 +159,8 @@ func (t *tables) checkPorts() error {
 				continue
 			}
 			if other, ok := taken[volumeKey{layer.Node, port}]; ok && other != layer.Resource {
-				return invalidDump("resources '%s' and '%s' both have port %d on node '%s'", other, layer.Resource, port, layer.Node)
+				return invalidDump("resources '%s' and '%s' both have port %d on node '%s'",
+					other, layer.Resource, port, layer.Node)
 			}
 			taken[volumeKey{layer.Node, port}] = layer.Resource
 		}

@@ -76,10 +76,21 @@ func (c *conversion) validProps(class prop.Class, object string, props map[strin
 }
 
 func (c *conversion) nodes() error {
-	types := map[int]model.NodeType{1: model.NodeController, 2: model.NodeSatellite, 3: model.NodeCombined, 4: model.NodeAuxiliary}
+	types := map[int]model.NodeType{
+		1: model.NodeController,
+		2: model.NodeSatellite,
+		3: model.NodeCombined,
+		4: model.NodeAuxiliary,
+	}
 	interfaces := map[string][]model.NetInterface{}
 	for _, r := range c.Interfaces {
-		interfaces[r.Node] = append(interfaces[r.Node], model.NetInterface{UUID: r.UUID, Name: r.Name, Address: r.Address, Port: r.Port, Encryption: r.Encryption})
+		interfaces[r.Node] = append(interfaces[r.Node], model.NetInterface{
+			UUID:       r.UUID,
+			Name:       r.Name,
+			Address:    r.Address,
+			Port:       r.Port,
+			Encryption: r.Encryption,
+		})
 	}
 	for _, r := range c.Nodes {
 		object, kind := describe("node", r.Name), types[r.Type]
@@ -89,15 +100,23 @@ func (c *conversion) nodes() error {
 			continue
 		}
 		props := maps.Clone(c.props["/NODES/"+r.Key])
-		n := &model.Node{Name: r.Name, UUID: r.UUID, Type: kind, Interfaces: interfaces[r.Key], Active: props["CurStltConnName"],
-			Evacuating: r.Flags&nodeEvacuate != 0, Evicted: r.Flags&nodeEvicted != 0}
+		n := &model.Node{
+			Name:       r.Name,
+			UUID:       r.UUID,
+			Type:       kind,
+			Interfaces: interfaces[r.Key],
+			Active:     props["CurStltConnName"],
+			Evacuating: r.Flags&nodeEvacuate != 0,
+			Evicted:    r.Flags&nodeEvicted != 0,
+		}
 		delete(props, "CurStltConnName")
 		if _, ok := n.Interface(n.Active); !ok {
 			n.Active = ""
 		}
 		n.Props = c.validProps(prop.Node, object, props)
 		if r.Flags&nodeDelete != 0 && !n.Evicted {
-			c.addFinding(object, "LINSTOR was deleting it; it is imported as a regular node", "Delete it again with 'node delete "+r.Name+"'.")
+			c.addFinding(object, "LINSTOR was deleting it; it is imported as a regular node",
+				"Delete it again with 'node delete "+r.Name+"'.")
 		}
 		c.tx.PutNode(n)
 	}
@@ -106,8 +125,12 @@ func (c *conversion) nodes() error {
 
 func (c *conversion) pools() error {
 	for _, r := range c.PoolDefinitions {
-		c.tx.PutPoolDefinition(&model.PoolDefinition{Name: r.Name, UUID: r.UUID,
-			Props: c.validProps(prop.StoragePoolDefinition, describe("storage pool definition", r.Name), c.props["/STOR_POOL_DFNS/"+r.Key])})
+		c.tx.PutPoolDefinition(&model.PoolDefinition{
+			Name: r.Name,
+			UUID: r.UUID,
+			Props: c.validProps(prop.StoragePoolDefinition, describe("storage pool definition", r.Name),
+				c.props["/STOR_POOL_DFNS/"+r.Key]),
+		})
 	}
 	for _, r := range c.Pools {
 		node, ok := c.names.nodes[r.Node]
@@ -122,13 +145,20 @@ func (c *conversion) pools() error {
 		props := maps.Clone(c.props["/STOR_POOLS/"+r.Node+"/"+r.Pool])
 		// Drop the values that LINSTOR measured; Holdfast measures them again.
 		maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, "StorDriver/internal/") })
-		p := &model.Pool{Node: node, Name: name, UUID: r.UUID, Kind: v1.ProviderKind(r.Driver), ExternalLocking: r.ExternalLocking,
-			Props: c.validProps(prop.StoragePool, object, props)}
+		p := &model.Pool{
+			Node:            node,
+			Name:            name,
+			UUID:            r.UUID,
+			Kind:            v1.ProviderKind(r.Driver),
+			ExternalLocking: r.ExternalLocking,
+			Props:           c.validProps(prop.StoragePool, object, props),
+		}
 		if r.SpaceKey != r.Node+";"+r.Pool {
 			p.SharedSpace = r.Space
 		}
 		if row := capability.Of(p.Kind); !row.Has(capability.Implemented) || row.Stack != nil {
-			c.addFinding(object, "Holdfast cannot adopt storage of kind "+r.Driver, "Move its volumes to another pool before you migrate the nodes.")
+			c.addFinding(object, "Holdfast cannot adopt storage of kind "+r.Driver,
+				"Move its volumes to another pool before you migrate the nodes.")
 		}
 		c.tx.PutPool(p)
 	}
@@ -139,16 +169,28 @@ func (c *conversion) groups() error {
 	volumes := map[string][]model.VolumeGroup{}
 	for _, r := range c.VolumeGroups {
 		object := describe("resource group", c.names.groups[r.Group])
-		volumes[r.Group] = append(volumes[r.Group], model.VolumeGroup{Number: r.Number, UUID: r.UUID, Gross: r.Flags&groupGross != 0,
-			Props: c.validProps(prop.VolumeGroup, object, c.props["/VLM_GRPS/"+r.Group+"/"+decimal(r.Number)])})
+		volumes[r.Group] = append(volumes[r.Group], model.VolumeGroup{
+			Number: r.Number,
+			UUID:   r.UUID,
+			Gross:  r.Flags&groupGross != 0,
+			Props:  c.validProps(prop.VolumeGroup, object, c.props["/VLM_GRPS/"+r.Group+"/"+decimal(r.Number)]),
+		})
 	}
 	for _, r := range c.Groups {
 		filter, err := filterOf(r)
 		if err != nil {
 			return err
 		}
-		c.tx.PutGroup(&model.Group{Name: r.Name, UUID: r.UUID, Description: r.Description, Filter: filter, PeerSlots: r.PeerSlots,
-			Volumes: volumes[r.Key], Props: c.validProps(prop.ResourceGroup, describe("resource group", r.Name), c.props["/RSC_GRPS/"+r.Key])})
+		c.tx.PutGroup(&model.Group{
+			Name:        r.Name,
+			UUID:        r.UUID,
+			Description: r.Description,
+			Filter:      filter,
+			PeerSlots:   r.PeerSlots,
+			Volumes:     volumes[r.Key],
+			Props: c.validProps(prop.ResourceGroup, describe("resource group", r.Name),
+				c.props["/RSC_GRPS/"+r.Key]),
+		})
 	}
 	return nil
 }
@@ -167,8 +209,10 @@ func filterOf(r groupRow) (v1.AutoSelectFilter, error) {
 		text string
 		to   *[]string
 	}{
-		{r.Nodes, &f.NodeNameList}, {r.Pools, &f.StoragePoolList}, {r.DisklessPools, &f.StoragePoolDisklessList}, {r.NotWith, &f.NotPlaceWithRsc},
-		{r.OnSame, &f.ReplicasOnSame}, {r.OnDifferent, &f.ReplicasOnDifferent}, {r.Layers, &f.LayerStack}, {r.Providers, &f.ProviderList},
+		{r.Nodes, &f.NodeNameList}, {r.Pools, &f.StoragePoolList}, {r.DisklessPools, &f.StoragePoolDisklessList},
+		{r.NotWith, &f.NotPlaceWithRsc},
+		{r.OnSame, &f.ReplicasOnSame}, {r.OnDifferent, &f.ReplicasOnDifferent}, {r.Layers, &f.LayerStack},
+		{r.Providers, &f.ProviderList},
 	} {
 		names, err := parseList[[]string](l.text)
 		if err != nil {

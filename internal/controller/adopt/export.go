@@ -52,11 +52,19 @@ func Export(w *model.World, original io.Reader, env Env, out io.Writer) ([]Findi
 	for t := range w.Targets.All {
 		gatewayconf.Revert(tx, t)
 	}
-	e := &exporter{w: tx.World, env: env, original: doc, rows: map[string][]row{}, props: map[string]map[string]string{}, index: map[string]map[string]row{}}
+	e := &exporter{
+		w:        tx.World,
+		env:      env,
+		original: doc,
+		rows:     map[string][]row{},
+		props:    map[string]map[string]string{},
+		index:    map[string]map[string]row{},
+	}
 	for _, name := range slices.Concat(rewrittenTables(), dependentTables()) {
 		e.rows[name] = []row{} // otherwise deleting the last object of a kind would be undone
 	}
-	for _, step := range []func(){e.controller, e.nodes, e.pools, e.groups, e.definitions, e.replicas, e.snapshots, e.connections, e.miscObjects, e.tokens, e.properties, e.permissions} {
+	for _, step := range []func(){e.controller, e.nodes, e.pools, e.groups, e.definitions, e.replicas, e.snapshots,
+		e.connections, e.miscObjects, e.tokens, e.properties, e.permissions} {
 		step()
 	}
 	slices.SortStableFunc(e.findings, func(a, b Finding) int { return strings.Compare(a.Object, b.Object) })
@@ -109,9 +117,12 @@ func (d *document) write(out io.Writer, now time.Time) error {
 
 // rewrittenTables lists the tables that Export regenerates. All other tables are preserved.
 func rewrittenTables() []string {
-	return []string{"NODES", "NODE_NET_INTERFACES", "STOR_POOL_DEFINITIONS", "NODE_STOR_POOL", "RESOURCE_GROUPS", "VOLUME_GROUPS", "RESOURCE_DEFINITIONS",
-		"VOLUME_DEFINITIONS", "RESOURCES", "VOLUMES", "LAYER_RESOURCE_IDS", "LAYER_DRBD_RESOURCES", "LAYER_DRBD_RESOURCE_DEFINITIONS", "LAYER_DRBD_VOLUMES",
-		"LAYER_DRBD_VOLUME_DEFINITIONS", "LAYER_LUKS_VOLUMES", "LAYER_STORAGE_VOLUMES", "NODE_CONNECTIONS", "RESOURCE_CONNECTIONS", "PROPS_CONTAINERS",
+	return []string{"NODES", "NODE_NET_INTERFACES", "STOR_POOL_DEFINITIONS", "NODE_STOR_POOL", "RESOURCE_GROUPS",
+		"VOLUME_GROUPS", "RESOURCE_DEFINITIONS",
+		"VOLUME_DEFINITIONS", "RESOURCES", "VOLUMES", "LAYER_RESOURCE_IDS", "LAYER_DRBD_RESOURCES",
+		"LAYER_DRBD_RESOURCE_DEFINITIONS", "LAYER_DRBD_VOLUMES",
+		"LAYER_DRBD_VOLUME_DEFINITIONS", "LAYER_LUKS_VOLUMES", "LAYER_STORAGE_VOLUMES", "NODE_CONNECTIONS",
+		"RESOURCE_CONNECTIONS", "PROPS_CONTAINERS",
 		"KEY_VALUE_STORE", "FILES", "S3_REMOTES", "LINSTOR_REMOTES", "EBS_REMOTES", "SCHEDULES"}
 }
 
@@ -217,7 +228,10 @@ func (e *exporter) formatBool(path, key, value string) string {
 	if value != "true" && value != "false" {
 		return value
 	}
-	old := e.originalRow("PROPS_CONTAINERS", []string{"props_instance", "prop_key"}, row{"props_instance": path, "prop_key": key})
+	old := e.originalRow("PROPS_CONTAINERS", []string{"props_instance", "prop_key"}, row{
+		"props_instance": path,
+		"prop_key":       key,
+	})
 	if previous, ok := old["prop_value"].(string); ok && strings.EqualFold(previous, value) {
 		return previous
 	}
@@ -226,7 +240,9 @@ func (e *exporter) formatBool(path, key, value string) string {
 
 // isHoldfastOnly reports whether a property exists only in Holdfast.
 func isHoldfastOnly(key string) bool {
-	return strings.HasPrefix(key, "Holdfast/") || slices.Contains([]string{"Snapshot/MaxPause", "BackupShipping/MaxRate", "BackupShipping/MasterKeyForLinstor"}, key)
+	return strings.HasPrefix(key, "Holdfast/") ||
+		slices.Contains([]string{"Snapshot/MaxPause", "BackupShipping/MaxRate", "BackupShipping/MasterKeyForLinstor"},
+			key)
 }
 
 // key converts a name to the form that LINSTOR uses in key columns.

@@ -31,7 +31,8 @@ func (e *exporter) controller() {
 		container := containerOf[name]
 		if container == "" {
 			container = "/CTRL"
-			for _, satellitePrefix := range []string{"Aux/", "DrbdOptions/Net/", "DrbdOptions/PeerDevice/", "DrbdOptions/Disk/", "DrbdOptions/Resource/", "DrbdOptions/Handlers/"} {
+			for _, satellitePrefix := range []string{"Aux/", "DrbdOptions/Net/", "DrbdOptions/PeerDevice/",
+				"DrbdOptions/Disk/", "DrbdOptions/Resource/", "DrbdOptions/Handlers/"} {
 				if strings.HasPrefix(name, satellitePrefix) {
 					container = "/STLT"
 				}
@@ -46,18 +47,30 @@ func (e *exporter) controller() {
 	if c := e.env.Crypt; c != nil {
 		e.setProps("/CTRL", "", map[string]string{cryptHash: c.Hash, cryptKey: c.Key, cryptSalt: c.Salt})
 	} else if e.w.Crypt() != nil {
-		e.findings = append(e.findings, Finding{Object: "the controller", Blocking: true,
-			Reason: "the master key must be rewrapped for LINSTOR, otherwise LINSTOR cannot use encrypted volumes and remotes",
-			Remedy: "Run the command again with the master passphrase in the environment variable MASTER_PASSPHRASE."})
+		e.findings = append(e.findings, Finding{
+			Object:   "the controller",
+			Blocking: true,
+			Reason: "the master key must be rewrapped for LINSTOR, " +
+				"otherwise LINSTOR cannot use encrypted volumes and remotes",
+			Remedy: "Run the command again with the master passphrase in the environment variable MASTER_PASSPHRASE.",
+		})
 	}
 }
 
 func (e *exporter) nodes() {
-	types := map[model.NodeType]int{model.NodeController: 1, model.NodeSatellite: 2, model.NodeCombined: 3, model.NodeAuxiliary: 4,
-		model.NodeRemoteSPDK: 4, model.NodeEBSTarget: 4}
+	types := map[model.NodeType]int{
+		model.NodeController: 1,
+		model.NodeSatellite:  2,
+		model.NodeCombined:   3,
+		model.NodeAuxiliary:  4,
+		model.NodeRemoteSPDK: 4,
+		model.NodeEBSTarget:  4,
+	}
 	for n := range e.w.Nodes.All {
 		if n.Type.Special() {
-			e.addFinding(describe("node", n.Name), "LINSTOR cannot use the volumes that Holdfast created on this storage service", "Copy their data elsewhere and delete the node first.")
+			e.addFinding(describe("node", n.Name),
+				"LINSTOR cannot use the volumes that Holdfast created on this storage service",
+				"Copy their data elsewhere and delete the node first.")
 		}
 		flags := 0
 		if n.Evicted {
@@ -66,10 +79,23 @@ func (e *exporter) nodes() {
 		if n.Evacuating {
 			flags |= nodeEvacuate
 		}
-		e.put("NODES", []string{"node_name"}, row{"uuid": n.UUID, "node_name": key(n.Name), "node_dsp_name": n.Name, "node_flags": flags, "node_type": types[n.Type]})
+		e.put("NODES", []string{"node_name"}, row{
+			"uuid":          n.UUID,
+			"node_name":     key(n.Name),
+			"node_dsp_name": n.Name,
+			"node_flags":    flags,
+			"node_type":     types[n.Type],
+		})
 		for _, i := range n.Interfaces {
-			e.put("NODE_NET_INTERFACES", []string{"node_name", "node_net_name"}, row{"uuid": i.UUID, "node_name": key(n.Name), "node_net_name": key(i.Name),
-				"node_net_dsp_name": i.Name, "inet_address": i.Address, "stlt_conn_port": nullIfZero(i.Port), "stlt_conn_encr_type": nullIfZero(i.Encryption)})
+			e.put("NODE_NET_INTERFACES", []string{"node_name", "node_net_name"}, row{
+				"uuid":                i.UUID,
+				"node_name":           key(n.Name),
+				"node_net_name":       key(i.Name),
+				"node_net_dsp_name":   i.Name,
+				"inet_address":        i.Address,
+				"stlt_conn_port":      nullIfZero(i.Port),
+				"stlt_conn_encr_type": nullIfZero(i.Encryption),
+			})
 		}
 		e.setProps("/NODES/"+key(n.Name), describe("node", n.Name), n.Props)
 		if n.Active != "" {
@@ -107,8 +133,14 @@ func (e *exporter) pools() {
 	}
 	for n := range e.w.Nodes.All {
 		// LINSTOR requires the default diskless pool on every node that can host replicas.
-		if !exported[key(n.Name)+";"+key(model.DefaultDisklessPool)] && (n.Type == model.NodeSatellite || n.Type == model.NodeCombined) {
-			e.pool(&model.Pool{Node: n.Name, Name: model.DefaultDisklessPool, UUID: e.env.NewUUID(), Kind: v1.ProviderKindDiskless})
+		if !exported[key(n.Name)+";"+key(model.DefaultDisklessPool)] &&
+			(n.Type == model.NodeSatellite || n.Type == model.NodeCombined) {
+			e.pool(&model.Pool{
+				Node: n.Name,
+				Name: model.DefaultDisklessPool,
+				UUID: e.env.NewUUID(),
+				Kind: v1.ProviderKindDiskless,
+			})
 		}
 	}
 }
@@ -118,18 +150,38 @@ func (e *exporter) pool(p *model.Pool) {
 	if space == "" {
 		space = p.Node + ";" + p.Name
 	}
-	e.put("NODE_STOR_POOL", []string{"node_name", "pool_name"}, row{"uuid": p.UUID, "node_name": key(p.Node), "pool_name": key(p.Name), "driver_name": string(p.Kind),
-		"free_space_mgr_name": key(space), "free_space_mgr_dsp_name": space, "external_locking": p.ExternalLocking})
-	e.setProps("/STOR_POOLS/"+key(p.Node)+"/"+key(p.Name), describe("storage pool", p.Name)+" on "+describe("node", p.Node), p.Props)
+	e.put("NODE_STOR_POOL", []string{"node_name", "pool_name"}, row{
+		"uuid":                    p.UUID,
+		"node_name":               key(p.Node),
+		"pool_name":               key(p.Name),
+		"driver_name":             string(p.Kind),
+		"free_space_mgr_name":     key(space),
+		"free_space_mgr_dsp_name": space,
+		"external_locking":        p.ExternalLocking,
+	})
+	e.setProps("/STOR_POOLS/"+key(p.Node)+"/"+key(p.Name),
+		describe("storage pool", p.Name)+" on "+describe("node", p.Node), p.Props)
 }
 
 func (e *exporter) groups() {
 	for gr := range e.w.Groups.All {
 		f := gr.Filter
-		r := row{"uuid": gr.UUID, "resource_group_name": key(gr.Name), "resource_group_dsp_name": gr.Name, "description": gr.Description, "peer_slots": nullIfZero(gr.PeerSlots),
-			"node_name_list": jsonText(f.NodeNameList), "pool_name": jsonText(f.StoragePoolList), "pool_name_diskless": jsonText(f.StoragePoolDisklessList),
-			"do_not_place_with_rsc_list": jsonText(f.NotPlaceWithRsc), "replicas_on_same": jsonText(f.ReplicasOnSame), "replicas_on_different": jsonText(f.ReplicasOnDifferent),
-			"layer_stack": jsonText(f.LayerStack), "allowed_provider_list": jsonText(f.ProviderList), "x_replicas_on_different": "{}"}
+		r := row{
+			"uuid":                       gr.UUID,
+			"resource_group_name":        key(gr.Name),
+			"resource_group_dsp_name":    gr.Name,
+			"description":                gr.Description,
+			"peer_slots":                 nullIfZero(gr.PeerSlots),
+			"node_name_list":             jsonText(f.NodeNameList),
+			"pool_name":                  jsonText(f.StoragePoolList),
+			"pool_name_diskless":         jsonText(f.StoragePoolDisklessList),
+			"do_not_place_with_rsc_list": jsonText(f.NotPlaceWithRsc),
+			"replicas_on_same":           jsonText(f.ReplicasOnSame),
+			"replicas_on_different":      jsonText(f.ReplicasOnDifferent),
+			"layer_stack":                jsonText(f.LayerStack),
+			"allowed_provider_list":      jsonText(f.ProviderList),
+			"x_replicas_on_different":    "{}",
+		}
 		if f.PlaceCount != nil {
 			r["replica_count"] = int(*f.PlaceCount)
 		} else {
@@ -159,7 +211,12 @@ func (e *exporter) groups() {
 			if v.Gross {
 				flags = groupGross
 			}
-			e.put("VOLUME_GROUPS", []string{"resource_group_name", "vlm_nr"}, row{"uuid": v.UUID, "resource_group_name": key(gr.Name), "vlm_nr": v.Number, "flags": flags})
+			e.put("VOLUME_GROUPS", []string{"resource_group_name", "vlm_nr"}, row{
+				"uuid":                v.UUID,
+				"resource_group_name": key(gr.Name),
+				"vlm_nr":              v.Number,
+				"flags":               flags,
+			})
 			e.setProps("/VLM_GRPS/"+key(gr.Name)+"/"+decimal(v.Number), describe("resource group", gr.Name), v.Props)
 		}
 	}

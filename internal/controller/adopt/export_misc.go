@@ -24,14 +24,30 @@ func (e *exporter) snapshots() {
 			flags |= snapshotAutomatic
 		}
 		name := key(s.Name)
-		e.put("RESOURCE_DEFINITIONS", []string{"resource_name", "snapshot_name"}, row{"uuid": s.UUID, "resource_name": key(d.Name), "snapshot_name": name, "snapshot_dsp_name": s.Name,
-			"resource_flags": flags, "layer_stack": "[]", "resource_group_name": key(d.Group), "parent_uuid": d.UUID})
+		e.put("RESOURCE_DEFINITIONS", []string{"resource_name", "snapshot_name"}, row{
+			"uuid":                s.UUID,
+			"resource_name":       key(d.Name),
+			"snapshot_name":       name,
+			"snapshot_dsp_name":   s.Name,
+			"resource_flags":      flags,
+			"layer_stack":         "[]",
+			"resource_group_name": key(d.Group),
+			"parent_uuid":         d.UUID,
+		})
 		e.setProps("/SNAP_DFNS/"+key(d.Name)+"/"+name, object, s.Props)
 		e.paths = append(e.paths, "/snapshotdefinitions/"+key(d.Name)+"/"+name)
 		for _, v := range s.Volumes {
 			e.put("VOLUME_DEFINITIONS", []string{"resource_name", "snapshot_name", "vlm_nr"},
-				row{"uuid": v.UUID, "resource_name": key(d.Name), "snapshot_name": name, "vlm_nr": v.Number, "vlm_size": v.SizeKiB, "vlm_flags": 0})
-			e.setProps("/SNAP_VLM_DFNS_VLM_DFN/"+key(d.Name)+"/"+name+"/"+decimal(v.Number), object, trimGeneration(v.Props))
+				row{
+					"uuid":          v.UUID,
+					"resource_name": key(d.Name),
+					"snapshot_name": name,
+					"vlm_nr":        v.Number,
+					"vlm_size":      v.SizeKiB,
+					"vlm_flags":     0,
+				})
+			e.setProps("/SNAP_VLM_DFNS_VLM_DFN/"+key(d.Name)+"/"+name+"/"+decimal(v.Number), object,
+				trimGeneration(v.Props))
 		}
 		var ids []string
 		for _, n := range s.Nodes {
@@ -66,7 +82,14 @@ func (e *exporter) snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNod
 	var volumes []model.Volume
 	for _, d := range n.Devices {
 		e.put("VOLUMES", []string{"node_name", "resource_name", "snapshot_name", "vlm_nr"},
-			row{"uuid": d.UUID, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": loc.snapshot, "vlm_nr": d.Number, "vlm_flags": 0})
+			row{
+				"uuid":          d.UUID,
+				"node_name":     loc.node,
+				"resource_name": loc.resource,
+				"snapshot_name": loc.snapshot,
+				"vlm_nr":        d.Number,
+				"vlm_flags":     0,
+			})
 		volumes = append(volumes, model.Volume{Number: d.Number, Pool: d.Pool, Parts: d.Parts, Key: d.Key})
 	}
 	// A snapshot has no port.
@@ -82,14 +105,16 @@ func (e *exporter) connections() {
 		r, keys := pair(c.A, c.B), []string{"node_name_src", "node_name_dst"}
 		r["uuid"] = e.uuid("NODE_CONNECTIONS", keys, r)
 		e.put("NODE_CONNECTIONS", keys, r)
-		e.setProps("/NODE_CONNS/"+key(c.A)+"/"+key(c.B), "the connection between "+describe("node", c.A)+" and "+describe("node", c.B), c.Props)
+		e.setProps("/NODE_CONNS/"+key(c.A)+"/"+key(c.B),
+			"the connection between "+describe("node", c.A)+" and "+describe("node", c.B), c.Props)
 	}
 	for c := range e.w.ResourceConns.All {
 		r, keys := pair(c.A, c.B), []string{"node_name_src", "node_name_dst", "resource_name"}
 		r["resource_name"], r["snapshot_name"], r["flags"] = key(c.Definition), "", 0
 		r["uuid"] = e.uuid("RESOURCE_CONNECTIONS", keys, r)
 		e.put("RESOURCE_CONNECTIONS", keys, r)
-		e.setProps("/RSC_CONNS/"+key(c.A)+"/"+key(c.B)+"/"+key(c.Definition), describe("resource", c.Definition), c.Props)
+		e.setProps("/RSC_CONNS/"+key(c.A)+"/"+key(c.B)+"/"+key(c.Definition),
+			describe("resource", c.Definition), c.Props)
 	}
 }
 
@@ -104,8 +129,13 @@ func (e *exporter) miscObjects() {
 		e.paths = append(e.paths, "/keyvaluestores/"+key(s.Name))
 	}
 	for f := range e.w.Files.All {
-		e.put("FILES", []string{"path"}, row{"uuid": f.UUID, "path": f.Path, "flags": 0, "content": base64.StdEncoding.EncodeToString(f.Content),
-			"content_checksum": fmt.Sprintf("%X", sha256.Sum256(f.Content))})
+		e.put("FILES", []string{"path"}, row{
+			"uuid":             f.UUID,
+			"path":             f.Path,
+			"flags":            0,
+			"content":          base64.StdEncoding.EncodeToString(f.Content),
+			"content_checksum": fmt.Sprintf("%X", sha256.Sum256(f.Content)),
+		})
 		e.paths = append(e.paths, "/extfiles/"+f.Path)
 	}
 	for s := range e.w.Schedules.All {
@@ -113,11 +143,24 @@ func (e *exporter) miscObjects() {
 		if s.RetryOnFail {
 			onFailure = onFailureRetry
 		}
-		r := row{"uuid": s.UUID, "name": key(s.Name), "dsp_name": s.Name, "flags": 0, "full_cron": s.FullCron, "inc_cron": nullIfZero(s.IncCron), "on_failure": onFailure}
-		for column, n := range map[string]*int{"keep_local": s.KeepLocal, "keep_remote": s.KeepRemote, "max_retries": s.MaxRetries} {
+		r := row{
+			"uuid":       s.UUID,
+			"name":       key(s.Name),
+			"dsp_name":   s.Name,
+			"flags":      0,
+			"full_cron":  s.FullCron,
+			"inc_cron":   nullIfZero(s.IncCron),
+			"on_failure": onFailure,
+		}
+		for column, n := range map[string]*int{
+			"keep_local":  s.KeepLocal,
+			"keep_remote": s.KeepRemote,
+			"max_retries": s.MaxRetries,
+		} {
 			if n != nil {
 				r[column] = *n
-			} else if old := e.originalRow("SCHEDULES", []string{"name"}, r); old != nil && fmt.Sprint(old[column]) != fmt.Sprint(unlimited) {
+			} else if old := e.originalRow("SCHEDULES", []string{"name"}, r); old != nil &&
+				fmt.Sprint(old[column]) != fmt.Sprint(unlimited) {
 				r[column] = nil
 			}
 		}
@@ -125,7 +168,8 @@ func (e *exporter) miscObjects() {
 		e.paths = append(e.paths, "/schedule/"+key(s.Name))
 	}
 	for t := range e.w.Targets.All {
-		e.addFinding(describe("target", t.ID), "LINSTOR does not fail targets over to another node", "Install drbd-reactor and LINSTOR Gateway on the nodes.")
+		e.addFinding(describe("target", t.ID), "LINSTOR does not fail targets over to another node",
+			"Install drbd-reactor and LINSTOR Gateway on the nodes.")
 	}
 	e.remotes()
 }
@@ -140,7 +184,12 @@ func (e *exporter) remotes() {
 		}
 	}
 	for r := range e.w.Remotes.All {
-		keyColumns, columns := []string{"name"}, row{"uuid": r.UUID, "name": key(r.Name), "dsp_name": r.Name, "flags": 0}
+		keyColumns, columns := []string{"name"}, row{
+			"uuid":     r.UUID,
+			"name":     key(r.Name),
+			"dsp_name": r.Name,
+			"flags":    0,
+		}
 		switch r.Kind {
 		case model.RemoteS3:
 			if r.PathStyle {
@@ -179,7 +228,9 @@ func isPreservedProp(path, name string) bool {
 	case strings.HasPrefix(path, "/SNAP_DFNS/"):
 		return name == keyNodeIDs
 	}
-	return slices.ContainsFunc([]string{"/SNAPS_RSC/", "/SNAP_DFNS_RSC_DFN/", "/SNAP_VLMS_VLM/"}, func(p string) bool { return strings.HasPrefix(path, p) })
+	return slices.ContainsFunc([]string{"/SNAPS_RSC/", "/SNAP_DFNS_RSC_DFN/", "/SNAP_VLMS_VLM/"}, func(p string) bool {
+		return strings.HasPrefix(path, p)
+	})
 }
 
 // properties writes all collected properties to the PROPS_CONTAINERS table.
@@ -197,7 +248,11 @@ func (e *exporter) properties() {
 	}
 	for _, path := range sortedKeys(e.props) {
 		for _, name := range sortedKeys(e.props[path]) {
-			e.rows["PROPS_CONTAINERS"] = append(e.rows["PROPS_CONTAINERS"], row{"props_instance": path, "prop_key": name, "prop_value": e.props[path][name]})
+			e.rows["PROPS_CONTAINERS"] = append(e.rows["PROPS_CONTAINERS"], row{
+				"props_instance": path,
+				"prop_key":       name,
+				"prop_value":     e.props[path][name],
+			})
 		}
 	}
 }
@@ -244,7 +299,12 @@ func (e *exporter) permissions() {
 			}
 			r := row{"object_path": path, "role_name": "PUBLIC", "access_type": fullAccess}
 			if t.Name == "SEC_OBJECT_PROTECTION" {
-				r = row{"object_path": path, "creator_identity_name": "PUBLIC", "owner_role_name": "PUBLIC", "security_type_name": "PUBLIC"}
+				r = row{
+					"object_path":           path,
+					"creator_identity_name": "PUBLIC",
+					"owner_role_name":       "PUBLIC",
+					"security_type_name":    "PUBLIC",
+				}
 			}
 			kept = append(kept, r)
 		}

@@ -45,7 +45,8 @@ func rowsOf(t *testing.T, data []byte) map[string][]string {
 	for _, table := range d.Tables {
 		for _, r := range table.Data {
 			if table.Name == "LAYER_RESOURCE_IDS" {
-				layers[r["layer_resource_id"]] = fmt.Sprint(r["node_name"], r["resource_name"], r["snapshot_name"], r["layer_resource_kind"], r["layer_resource_suffix"])
+				layers[r["layer_resource_id"]] = fmt.Sprint(r["node_name"], r["resource_name"], r["snapshot_name"],
+					r["layer_resource_kind"], r["layer_resource_suffix"])
 			}
 		}
 	}
@@ -93,7 +94,11 @@ func TestExportRoundTrip(t *testing.T) {
 	original := sampleExport(t)
 	var out bytes.Buffer
 	uuidCount := 0
-	env := adopt.Env{Now: time.Unix(1800000000, 0), Crypt: w.Crypt(), NewUUID: func() string { uuidCount++; return fmt.Sprint("new-", uuidCount) }}
+	env := adopt.Env{
+		Now:     time.Unix(1800000000, 0),
+		Crypt:   w.Crypt(),
+		NewUUID: func() string { uuidCount++; return fmt.Sprint("new-", uuidCount) },
+	}
 	findings, err := adopt.Export(w, bytes.NewReader(original), env, &out)
 	if err != nil {
 		t.Fatal(err)

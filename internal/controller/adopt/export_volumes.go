@@ -27,10 +27,20 @@ func (e *exporter) definitions() {
 	for d := range e.w.Definitions.All {
 		object := describe("resource definition", d.Name)
 		if d.Deleting != nil {
-			e.addFinding(object, "it is being deleted; it is exported as a regular resource definition", "Delete it again in LINSTOR.")
+			e.addFinding(object, "it is being deleted; it is exported as a regular resource definition",
+				"Delete it again in LINSTOR.")
 		}
-		r := row{"uuid": d.UUID, "resource_name": key(d.Name), "snapshot_name": "", "resource_dsp_name": d.Name, "snapshot_dsp_name": "", "resource_flags": 0,
-			"layer_stack": jsonText(d.Stack), "resource_group_name": key(d.Group), "resource_external_name": nil}
+		r := row{
+			"uuid":                   d.UUID,
+			"resource_name":          key(d.Name),
+			"snapshot_name":          "",
+			"resource_dsp_name":      d.Name,
+			"snapshot_dsp_name":      "",
+			"resource_flags":         0,
+			"layer_stack":            jsonText(d.Stack),
+			"resource_group_name":    key(d.Group),
+			"resource_external_name": nil,
+		}
 		if d.ExternalName != "" {
 			r["resource_external_name"] = base64.StdEncoding.EncodeToString([]byte(d.ExternalName))
 		}
@@ -39,13 +49,24 @@ func (e *exporter) definitions() {
 		e.paths = append(e.paths, "/resourcedefinitions/"+key(d.Name))
 		for _, v := range d.Volumes {
 			flags := 0
-			for bit, set := range map[int]bool{volumeGross: v.Gross, volumeEncrypted: v.Encrypted, volumeInitialized: v.Initialized} {
+			for bit, set := range map[int]bool{
+				volumeGross:       v.Gross,
+				volumeEncrypted:   v.Encrypted,
+				volumeInitialized: v.Initialized,
+			} {
 				if set {
 					flags |= bit
 				}
 			}
 			e.put("VOLUME_DEFINITIONS", []string{"resource_name", "snapshot_name", "vlm_nr"},
-				row{"uuid": v.UUID, "resource_name": key(d.Name), "snapshot_name": "", "vlm_nr": v.Number, "vlm_size": v.SizeKiB, "vlm_flags": flags})
+				row{
+					"uuid":          v.UUID,
+					"resource_name": key(d.Name),
+					"snapshot_name": "",
+					"vlm_nr":        v.Number,
+					"vlm_size":      v.SizeKiB,
+					"vlm_flags":     flags,
+				})
 			path := "/VLM_DFNS/" + key(d.Name) + "/" + decimal(v.Number)
 			e.setProps(path, object, trimGeneration(v.Props))
 			if sealed := e.passphrase(d.Name, v.Number); v.Encrypted && sealed != "" {
@@ -98,14 +119,29 @@ func (e *exporter) drbdDefinition(d *model.Definition, snapshot, secret string) 
 	if transport == "" {
 		transport = "IP"
 	}
-	r := row{"resource_name": key(d.Name), "resource_name_suffix": "", "snapshot_name": snapshot, "peer_slots": slots, "al_stripes": alStripes, "al_stripe_size": alStripeSize,
-		"tcp_port": nil, "transport_type": transport, "secret": nullIfZero(secret)}
+	r := row{
+		"resource_name":        key(d.Name),
+		"resource_name_suffix": "",
+		"snapshot_name":        snapshot,
+		"peer_slots":           slots,
+		"al_stripes":           alStripes,
+		"al_stripe_size":       alStripeSize,
+		"tcp_port":             nil,
+		"transport_type":       transport,
+		"secret":               nullIfZero(secret),
+	}
 	if snapshot == "" {
 		r["tcp_port"] = nullIfZero(d.DRBD.Port)
 	}
 	e.put("LAYER_DRBD_RESOURCE_DEFINITIONS", []string{"resource_name", "snapshot_name"}, r)
 	for _, v := range d.Volumes {
-		vr := row{"resource_name": key(d.Name), "resource_name_suffix": "", "snapshot_name": snapshot, "vlm_nr": v.Number, "vlm_minor_nr": nil}
+		vr := row{
+			"resource_name":        key(d.Name),
+			"resource_name_suffix": "",
+			"snapshot_name":        snapshot,
+			"vlm_nr":               v.Number,
+			"vlm_minor_nr":         nil,
+		}
 		if snapshot == "" && v.Minor >= 0 {
 			vr["vlm_minor_nr"] = v.Minor
 		}
@@ -117,10 +153,14 @@ func (e *exporter) replicas() {
 	for r := range e.w.Resources.All {
 		object := describe("resource", r.Definition) + " on " + describe("node", r.Node)
 		if r.Deleting != nil {
-			e.addFinding(object, "it is being deleted; it is exported as a regular replica", "Delete it again in LINSTOR.")
+			e.addFinding(object, "it is being deleted; it is exported as a regular replica",
+				"Delete it again in LINSTOR.")
 		}
-		flags := map[model.DisklessKind]int{model.DRBDDiskless: resourceDiskless | resourceDRBDDiskless, model.Tiebreaker: resourceDiskless | resourceDRBDDiskless | resourceTiebreaker,
-			model.NVMeInitiator: resourceDiskless | resourceNVMeInitiator}[r.Diskless]
+		flags := map[model.DisklessKind]int{
+			model.DRBDDiskless:  resourceDiskless | resourceDRBDDiskless,
+			model.Tiebreaker:    resourceDiskless | resourceDRBDDiskless | resourceTiebreaker,
+			model.NVMeInitiator: resourceDiskless | resourceNVMeInitiator,
+		}[r.Diskless]
 		if r.Inactive {
 			flags |= resourceInactive
 		}
@@ -130,7 +170,14 @@ func (e *exporter) replicas() {
 		e.paths = append(e.paths, "/resources/"+loc.node+"/"+loc.resource)
 		for _, v := range r.Volumes {
 			e.put("VOLUMES", []string{"node_name", "resource_name", "snapshot_name", "vlm_nr"},
-				row{"uuid": v.UUID, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": "", "vlm_nr": v.Number, "vlm_flags": 0})
+				row{
+					"uuid":          v.UUID,
+					"node_name":     loc.node,
+					"resource_name": loc.resource,
+					"snapshot_name": "",
+					"vlm_nr":        v.Number,
+					"vlm_flags":     0,
+				})
 			e.setProps("/VLMS/"+loc.node+"/"+loc.resource+"/"+decimal(v.Number), object, v.Props)
 		}
 		e.layers(loc, object, r.Stack, r.Diskless != model.Diskful, r.DRBD, r.Volumes)
@@ -138,7 +185,13 @@ func (e *exporter) replicas() {
 }
 
 func (e *exporter) resource(loc location, uuid string, flags int, created *time.Time) {
-	r := row{"uuid": uuid, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": loc.snapshot, "resource_flags": flags}
+	r := row{
+		"uuid":           uuid,
+		"node_name":      loc.node,
+		"resource_name":  loc.resource,
+		"snapshot_name":  loc.snapshot,
+		"resource_flags": flags,
+	}
 	if created != nil {
 		r["create_timestamp"] = created.UnixMilli()
 	}
@@ -146,7 +199,9 @@ func (e *exporter) resource(loc location, uuid string, flags int, created *time.
 }
 
 // layers exports the layers of a replica, or of a snapshot on one node, from top to bottom.
-func (e *exporter) layers(loc location, object string, stack []v1.LayerType, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume) {
+func (e *exporter) layers(
+	loc location, object string, stack []v1.LayerType, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume,
+) {
 	e.findings = append(e.findings, layerFindings(object, stack)...)
 	parent := -1
 	for _, kind := range stack {
@@ -156,7 +211,11 @@ func (e *exporter) layers(loc location, object string, stack []v1.LayerType, dis
 			e.drbdLayer(id, loc, diskless, drbd, volumes)
 		case v1.LayerTypeLuks:
 			for _, v := range volumes {
-				e.rows["LAYER_LUKS_VOLUMES"] = append(e.rows["LAYER_LUKS_VOLUMES"], row{"layer_resource_id": id, "vlm_nr": v.Number, "encrypted_password": v.Key})
+				e.rows["LAYER_LUKS_VOLUMES"] = append(e.rows["LAYER_LUKS_VOLUMES"], row{
+					"layer_resource_id":  id,
+					"vlm_nr":             v.Number,
+					"encrypted_password": v.Key,
+				})
 			}
 		case v1.LayerTypeStorage:
 			for _, v := range volumes {
@@ -169,8 +228,15 @@ func (e *exporter) layers(loc location, object string, stack []v1.LayerType, dis
 
 func (e *exporter) addLayer(loc location, kind v1.LayerType, parent int, suffix string) int {
 	e.lastLayerID++
-	r := row{"layer_resource_id": e.lastLayerID, "node_name": loc.node, "resource_name": loc.resource, "snapshot_name": loc.snapshot,
-		"layer_resource_kind": string(kind), "layer_resource_suffix": suffix, "layer_resource_suspended": false}
+	r := row{
+		"layer_resource_id":        e.lastLayerID,
+		"node_name":                loc.node,
+		"resource_name":            loc.resource,
+		"snapshot_name":            loc.snapshot,
+		"layer_resource_kind":      string(kind),
+		"layer_resource_suffix":    suffix,
+		"layer_resource_suspended": false,
+	}
 	if parent >= 0 {
 		r["layer_resource_parent_id"] = parent
 	}
@@ -180,7 +246,14 @@ func (e *exporter) addLayer(loc location, kind v1.LayerType, parent int, suffix 
 
 // drbdLayer exports the DRBD layer and, for external metadata, the metadata devices.
 func (e *exporter) drbdLayer(id int, loc location, diskless bool, drbd *model.ReplicaDRBD, volumes []model.Volume) {
-	flags, r := layerInitialized, row{"layer_resource_id": id, "peer_slots": defaultPeerSlots, "al_stripes": alStripes, "al_stripe_size": alStripeSize, "node_id": 0, "tcp_port_list": "[]"}
+	flags, r := layerInitialized, row{
+		"layer_resource_id": id,
+		"peer_slots":        defaultPeerSlots,
+		"al_stripes":        alStripes,
+		"al_stripe_size":    alStripeSize,
+		"node_id":           0,
+		"tcp_port_list":     "[]",
+	}
 	if diskless {
 		flags |= layerDiskless
 	}
@@ -214,5 +287,11 @@ func (e *exporter) storage(id int, loc location, number int, pool string) {
 		kind = p.Kind
 	}
 	e.rows["LAYER_STORAGE_VOLUMES"] = append(e.rows["LAYER_STORAGE_VOLUMES"],
-		row{"layer_resource_id": id, "vlm_nr": number, "provider_kind": string(kind), "node_name": loc.node, "stor_pool_name": key(pool)})
+		row{
+			"layer_resource_id": id,
+			"vlm_nr":            number,
+			"provider_kind":     string(kind),
+			"node_name":         loc.node,
+			"stor_pool_name":    key(pool),
+		})
 }

@@ -29,15 +29,24 @@ func (c *conversion) connections() error {
 		}
 		object := "the connection between " + describe("node", a) + " and " + describe("node", b)
 		if r.Resource == "" {
-			c.tx.PutNodeConn(&model.NodeConnection{A: a, B: b, Props: c.validProps(prop.NodeConnection, object, c.props["/NODE_CONNS/"+r.A+"/"+r.B])})
+			c.tx.PutNodeConn(&model.NodeConnection{
+				A:     a,
+				B:     b,
+				Props: c.validProps(prop.NodeConnection, object, c.props["/NODE_CONNS/"+r.A+"/"+r.B]),
+			})
 			continue
 		}
 		name := c.names.definitions[r.Resource]
 		if name == "" {
 			return danglingReference("resource definition", r.Resource)
 		}
-		c.tx.PutResourceConn(&model.ResourceConnection{Definition: name, A: a, B: b,
-			Props: c.validProps(prop.ResourceConnection, object+" for "+describe("resource", name), c.props["/RSC_CONNS/"+r.A+"/"+r.B+"/"+r.Resource])})
+		c.tx.PutResourceConn(&model.ResourceConnection{
+			Definition: name,
+			A:          a,
+			B:          b,
+			Props: c.validProps(prop.ResourceConnection, object+" for "+describe("resource", name),
+				c.props["/RSC_CONNS/"+r.A+"/"+r.B+"/"+r.Resource]),
+		})
 	}
 	return nil
 }
@@ -51,8 +60,16 @@ func (c *conversion) miscObjects() error {
 		c.tx.PutFile(&model.ExternalFile{Path: r.Path, UUID: r.UUID, Content: r.Content})
 	}
 	for _, r := range c.Schedules {
-		c.tx.PutSchedule(&model.Schedule{Name: r.Name, UUID: r.UUID, FullCron: r.FullCron, IncCron: r.IncCron,
-			KeepLocal: optionalLimit(r.KeepLocal), KeepRemote: optionalLimit(r.KeepRemote), RetryOnFail: r.OnFailure == onFailureRetry, MaxRetries: optionalLimit(r.MaxRetries)})
+		c.tx.PutSchedule(&model.Schedule{
+			Name:        r.Name,
+			UUID:        r.UUID,
+			FullCron:    r.FullCron,
+			IncCron:     r.IncCron,
+			KeepLocal:   optionalLimit(r.KeepLocal),
+			KeepRemote:  optionalLimit(r.KeepRemote),
+			RetryOnFail: r.OnFailure == onFailureRetry,
+			MaxRetries:  optionalLimit(r.MaxRetries),
+		})
 	}
 	c.remotes()
 	c.tokens()
@@ -70,17 +87,44 @@ func optionalLimit(n *int) *int {
 func (c *conversion) remotes() {
 	now := c.tx.Now.UTC().Truncate(time.Second)
 	for _, r := range c.S3 {
-		c.tx.PutRemote(&model.Remote{Name: r.Name, UUID: r.UUID, Kind: model.RemoteS3, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region,
-			PathStyle: r.Flags&s3PathStyle != 0, AccessKey: r.AccessKey, SecretKey: r.SecretKey, Created: now})
+		c.tx.PutRemote(&model.Remote{
+			Name:      r.Name,
+			UUID:      r.UUID,
+			Kind:      model.RemoteS3,
+			Endpoint:  r.Endpoint,
+			Bucket:    r.Bucket,
+			Region:    r.Region,
+			PathStyle: r.Flags&s3PathStyle != 0,
+			AccessKey: r.AccessKey,
+			SecretKey: r.SecretKey,
+			Created:   now,
+		})
 	}
 	for _, r := range c.Linstor {
 		if strings.HasPrefix(r.Name, "local-remote-generated") {
 			continue // the remote for LINSTOR's own cluster
 		}
-		c.tx.PutRemote(&model.Remote{Name: r.Name, UUID: r.UUID, Kind: model.RemoteLinstor, Endpoint: r.URL, Cluster: r.Cluster, Passphrase: r.Passphrase, Created: now})
+		c.tx.PutRemote(&model.Remote{
+			Name:       r.Name,
+			UUID:       r.UUID,
+			Kind:       model.RemoteLinstor,
+			Endpoint:   r.URL,
+			Cluster:    r.Cluster,
+			Passphrase: r.Passphrase,
+			Created:    now,
+		})
 	}
 	for _, r := range c.EBS {
-		c.tx.PutRemote(&model.Remote{Name: r.Name, UUID: r.UUID, Kind: model.RemoteEBS, Endpoint: r.URL, Region: r.Region, Zone: r.Zone,
-			AccessKey: r.AccessKey, SecretKey: r.SecretKey, Created: now})
+		c.tx.PutRemote(&model.Remote{
+			Name:      r.Name,
+			UUID:      r.UUID,
+			Kind:      model.RemoteEBS,
+			Endpoint:  r.URL,
+			Region:    r.Region,
+			Zone:      r.Zone,
+			AccessKey: r.AccessKey,
+			SecretKey: r.SecretKey,
+			Created:   now,
+		})
 	}
 }

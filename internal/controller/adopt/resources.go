@@ -67,8 +67,15 @@ func (c *conversion) definitions() error {
 			return err
 		}
 		object := describe("resource definition", r.Name)
-		d := &model.Definition{Name: r.Name, ExternalName: string(r.ExternalName), UUID: r.UUID, Group: group, Stack: stack, Volumes: volumes[r.Key],
-			Props: c.validProps(prop.ResourceDefinition, object, c.props["/RSC_DFNS/"+r.Key])}
+		d := &model.Definition{
+			Name:         r.Name,
+			ExternalName: string(r.ExternalName),
+			UUID:         r.UUID,
+			Group:        group,
+			Stack:        stack,
+			Volumes:      volumes[r.Key],
+			Props:        c.validProps(prop.ResourceDefinition, object, c.props["/RSC_DFNS/"+r.Key]),
+		}
 		if s, ok := drbdDefs[r.Key]; ok {
 			d.DRBD = model.DRBDDefinition{Port: s.Port, Secret: s.Secret}
 			if s.PeerSlots != defaultPeerSlots {
@@ -79,7 +86,9 @@ func (c *conversion) definitions() error {
 			}
 		}
 		if r.Flags != 0 {
-			c.addFinding(object, "LINSTOR was deleting, restoring or cloning it; it is imported with its current replicas", "Check it with 'resource list -r "+r.Name+"', and delete it if it is not needed.")
+			c.addFinding(object,
+				"LINSTOR was deleting, restoring or cloning it; it is imported with its current replicas",
+				"Check it with 'resource list -r "+r.Name+"', and delete it if it is not needed.")
 		}
 		c.tx.PutDefinition(d)
 	}
@@ -108,11 +117,20 @@ func (c *conversion) volumeDefinitions() (map[string][]model.VolumeDefinition, e
 			minor = -1
 		}
 		if r.Flags&(volumeDelete|volumeResize) != 0 {
-			c.addFinding(object, "LINSTOR was deleting or resizing it", "Wait for LINSTOR to finish, then export the database again.")
+			c.addFinding(object, "LINSTOR was deleting or resizing it",
+				"Wait for LINSTOR to finish, then export the database again.")
 		}
-		out[r.Resource] = append(out[r.Resource], model.VolumeDefinition{Number: r.Number, UUID: r.UUID, SizeKiB: r.SizeKiB, Minor: minor,
-			Gross: r.Flags&volumeGross != 0, Encrypted: r.Flags&volumeEncrypted != 0, Initialized: hasMinor && r.Flags&volumeInitialized != 0,
-			Props: c.validProps(prop.VolumeDefinition, object, volumeProps(c.props["/VLM_DFNS/"+r.Resource+"/"+decimal(r.Number)]))})
+		out[r.Resource] = append(out[r.Resource], model.VolumeDefinition{
+			Number:      r.Number,
+			UUID:        r.UUID,
+			SizeKiB:     r.SizeKiB,
+			Minor:       minor,
+			Gross:       r.Flags&volumeGross != 0,
+			Encrypted:   r.Flags&volumeEncrypted != 0,
+			Initialized: hasMinor && r.Flags&volumeInitialized != 0,
+			Props: c.validProps(prop.VolumeDefinition, object,
+				volumeProps(c.props["/VLM_DFNS/"+r.Resource+"/"+decimal(r.Number)])),
+		})
 	}
 	for _, v := range out {
 		slices.SortFunc(v, func(a, b model.VolumeDefinition) int { return a.Number - b.Number })
@@ -223,7 +241,8 @@ func (c *conversion) resources() error {
 			err = c.resource(r, l, volumes[loc])
 		} else {
 			snapshotKey := [2]string{r.Resource, r.Snapshot}
-			parts[snapshotKey], err = append(parts[snapshotKey], c.snapshotNode(r, l, volumes[loc], volumes[location{node: r.Node, resource: r.Resource}])), nil
+			parts[snapshotKey], err = append(parts[snapshotKey],
+				c.snapshotNode(r, l, volumes[loc], volumes[location{node: r.Node, resource: r.Resource}])), nil
 		}
 		if err != nil {
 			return err
@@ -253,7 +272,8 @@ func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) err
 			return invalidDump("volume %d of resource '%s' on node '%s' has no storage", row.Number, r.Resource, r.Node)
 		}
 		v.UUID, v.Created, v.TakeOver = row.UUID, true, res.Diskless == model.Diskful
-		v.Props = c.validProps(prop.Volume, "volume "+decimal(row.Number)+" of "+object, c.props["/VLMS/"+r.Node+"/"+r.Resource+"/"+decimal(row.Number)])
+		v.Props = c.validProps(prop.Volume, "volume "+decimal(row.Number)+" of "+object,
+			c.props["/VLMS/"+r.Node+"/"+r.Resource+"/"+decimal(row.Number)])
 		res.Volumes = append(res.Volumes, *v)
 	}
 	slices.SortFunc(res.Volumes, func(a, b model.Volume) int { return a.Number - b.Number })
@@ -269,9 +289,11 @@ func (c *conversion) resource(r resourceRow, l *layers, volumes []volumeRow) err
 func (c *conversion) reportUnfinished(r resourceRow, object, name, node string) {
 	switch {
 	case r.Flags&resourceDelete != 0:
-		c.addFinding(object, "LINSTOR was deleting it; it is imported as a regular replica", "Delete it again with 'resource delete "+node+" "+name+"'.")
+		c.addFinding(object, "LINSTOR was deleting it; it is imported as a regular replica",
+			"Delete it again with 'resource delete "+node+" "+name+"'.")
 	case r.Flags&resourceToggling != 0:
-		c.addFinding(object, "LINSTOR was adding or removing its disk", "Wait for LINSTOR to finish, then export the database again.")
+		c.addFinding(object, "LINSTOR was adding or removing its disk",
+			"Wait for LINSTOR to finish, then export the database again.")
 	}
 }
 

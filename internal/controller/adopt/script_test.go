@@ -98,7 +98,9 @@ func TestDamagedRows(t *testing.T) {
 		damage         func([]json.RawMessage) []json.RawMessage
 	}{
 		{"LAYER_LUKS_VOLUMES", "a key is missing", func([]json.RawMessage) []json.RawMessage { return nil }},
-		{"VOLUME_DEFINITIONS", "has 2 definitions", func(r []json.RawMessage) []json.RawMessage { return append(r, r[0]) }},
+		{"VOLUME_DEFINITIONS", "has 2 definitions", func(r []json.RawMessage) []json.RawMessage {
+			return append(r, r[0])
+		}},
 		{"RESOURCES", "but not the resource", func(r []json.RawMessage) []json.RawMessage { return r[1:] }},
 		{"RESOURCE_DEFINITIONS", "row 0 of table", replace(`"web01"`, `"../../etc/x"`)},
 		{"NODES", "row 0 of table", replace(`"n1"`, `"n\u001b[2J"`)},

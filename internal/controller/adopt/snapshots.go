@@ -20,7 +20,13 @@ const (
 // replica on that node, which may no longer exist.
 func (c *conversion) snapshotNode(r resourceRow, l *layers, volumes, sources []volumeRow) model.SnapshotNode {
 	created := time.UnixMilli(r.Created).UTC()
-	out := model.SnapshotNode{Node: c.names.nodes[r.Node], UUID: r.UUID, Stack: l.stack, Created: &created, TakeOver: true}
+	out := model.SnapshotNode{
+		Node:     c.names.nodes[r.Node],
+		UUID:     r.UUID,
+		Stack:    l.stack,
+		Created:  &created,
+		TakeOver: true,
+	}
 	if l.drbd != nil {
 		out.PeerSlots = l.drbd.PeerSlots
 	}
@@ -45,9 +51,14 @@ func (c *conversion) snapshots(parts map[[2]string][]model.SnapshotNode) {
 			continue
 		}
 		snapshotKey := [2]string{r.Resource, r.Snapshot}
-		volumes[snapshotKey] = append(volumes[snapshotKey], model.SnapshotVolume{Number: r.Number, UUID: r.UUID, SizeKiB: r.SizeKiB,
-			Gross: r.Flags&volumeGross != 0, Encrypted: r.Flags&volumeEncrypted != 0,
-			Props: volumeProps(c.props["/SNAP_VLM_DFNS_VLM_DFN/"+r.Resource+"/"+r.Snapshot+"/"+decimal(r.Number)])})
+		volumes[snapshotKey] = append(volumes[snapshotKey], model.SnapshotVolume{
+			Number:    r.Number,
+			UUID:      r.UUID,
+			SizeKiB:   r.SizeKiB,
+			Gross:     r.Flags&volumeGross != 0,
+			Encrypted: r.Flags&volumeEncrypted != 0,
+			Props:     volumeProps(c.props["/SNAP_VLM_DFNS_VLM_DFN/"+r.Resource+"/"+r.Snapshot+"/"+decimal(r.Number)]),
+		})
 	}
 	for _, r := range c.Definitions {
 		if r.Snapshot == "" {
@@ -56,14 +67,22 @@ func (c *conversion) snapshots(parts map[[2]string][]model.SnapshotNode) {
 		snapshotKey, name := [2]string{r.Key, r.Snapshot}, c.names.definitions[r.Key]
 		object := describe("snapshot", r.SnapshotName) + " of " + describe("resource", name)
 		if r.Flags&snapshotSuccessful == 0 || r.Flags&snapshotDelete != 0 {
-			c.addFinding(object, "it is incomplete or was being deleted, and is skipped; its volumes remain on the nodes", "Remove it from the nodes manually.")
+			c.addFinding(object,
+				"it is incomplete or was being deleted, and is skipped; its volumes remain on the nodes",
+				"Remove it from the nodes manually.")
 			continue
 		}
 		props := maps.Clone(c.props["/SNAP_DFNS/"+r.Key+"/"+r.Snapshot])
 		// LINSTOR needs this property for restores. Holdfast has the same information in the per-node parts.
 		delete(props, keyNodeIDs)
-		s := &model.SnapshotDefinition{Definition: name, Name: r.SnapshotName, UUID: r.UUID, Nodes: parts[snapshotKey], Volumes: volumes[snapshotKey],
-			Props: c.validProps(prop.Snapshot, object, props)}
+		s := &model.SnapshotDefinition{
+			Definition: name,
+			Name:       r.SnapshotName,
+			UUID:       r.UUID,
+			Nodes:      parts[snapshotKey],
+			Volumes:    volumes[snapshotKey],
+			Props:      c.validProps(prop.Snapshot, object, props),
+		}
 		if r.Flags&snapshotAutomatic != 0 && len(s.Nodes) > 0 {
 			s.Automatic = s.Nodes[0].Created
 		}

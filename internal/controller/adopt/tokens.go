@@ -24,8 +24,17 @@ type tokenRow struct {
 // tokens converts all tokens to administrator tokens, because LINSTOR tokens are unrestricted.
 func (c *conversion) tokens() {
 	for _, r := range c.Tokens {
-		c.tx.PutToken(&model.Token{ID: r.ID, Hash: r.Hash, Description: r.Description, Inactive: !r.Active, Address: r.Address,
-			Created: *timeFromMillis(&r.Created), Revoked: timeFromMillis(r.Revoked), Expires: timeFromMillis(r.Expires), Role: authz.Administrator.String()})
+		c.tx.PutToken(&model.Token{
+			ID:          r.ID,
+			Hash:        r.Hash,
+			Description: r.Description,
+			Inactive:    !r.Active,
+			Address:     r.Address,
+			Created:     *timeFromMillis(&r.Created),
+			Revoked:     timeFromMillis(r.Revoked),
+			Expires:     timeFromMillis(r.Expires),
+			Role:        authz.Administrator.String(),
+		})
 	}
 }
 
@@ -47,18 +56,28 @@ func millisFromTime(t *time.Time) any {
 func (e *exporter) tokens() {
 	if _, ok := e.original.table(tokenTable); !ok {
 		if e.w.Tokens.Len() > 0 {
-			e.addFinding("the API", "this version of LINSTOR does not support tokens; access is controlled by its own settings only", "")
+			e.addFinding("the API",
+				"this version of LINSTOR does not support tokens; access is controlled by its own settings only", "")
 		}
 		return
 	}
 	e.rows[tokenTable] = []row{}
 	for t := range e.w.Tokens.All {
 		if t.Role != authz.Administrator.String() {
-			e.addFinding(describe("token", t.Description), "LINSTOR has no role '"+t.Role+"', so the token is skipped", "")
+			e.addFinding(describe("token", t.Description), "LINSTOR has no role '"+t.Role+"', so the token is skipped",
+				"")
 			continue
 		}
-		r := row{"id": t.ID, "token_hash": t.Hash, "description": t.Description, "is_active": !t.Inactive, "ip_filter": nullIfZero(t.Address),
-			"created_at": t.Created.UnixMilli(), "deleted_at": millisFromTime(t.Revoked), "expires_at": millisFromTime(t.Expires)}
+		r := row{
+			"id":          t.ID,
+			"token_hash":  t.Hash,
+			"description": t.Description,
+			"is_active":   !t.Inactive,
+			"ip_filter":   nullIfZero(t.Address),
+			"created_at":  t.Created.UnixMilli(),
+			"deleted_at":  millisFromTime(t.Revoked),
+			"expires_at":  millisFromTime(t.Expires),
+		}
 		if e.originalRow(tokenTable, []string{"id"}, r) == nil {
 			r["is_user_token"] = true
 		}

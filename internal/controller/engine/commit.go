@@ -188,7 +188,8 @@ func (e *Engine) persist(done []evaluated, changes []store.Change) error {
 	case errors.Is(err, store.ErrDeposed):
 		return deposedError().Wrap(err)
 	case errors.Is(err, store.ErrFull):
-		return apierror.New(v1.FailSQL, "The change was not made: there is no space left for the controller's database.").
+		return apierror.New(v1.FailSQL,
+			"The change was not made: there is no space left for the controller's database.").
 			Because("%v", err).
 			Fix("Free some space on the database's file system and retry the command. Nothing was changed.").Wrap(err)
 	default:
@@ -196,7 +197,8 @@ func (e *Engine) persist(done []evaluated, changes []store.Change) error {
 			return f // it already has a correction
 		}
 		return apierror.New(v1.FailSQL, "The change was not made: the database rejected it.").
-			Because("%v", err).Fix("See the controller's log; check the database with 'holdfast-controller db check'.").Wrap(err)
+			Because("%v", err).
+			Fix("See the controller's log; check the database with 'holdfast-controller db check'.").Wrap(err)
 	}
 }
 

@@ -15,7 +15,11 @@ func TestChangeSet(t *testing.T) {
 	var m changeSet
 	m.add(nil)
 	m.add([]model.Change{{Kind: "k", Key: "a", Data: []byte("1")}, {Kind: "k", Key: "b", Data: []byte("1")}})
-	m.add([]model.Change{{Kind: "k", Key: "c", Data: []byte("2")}, {Kind: "k", Key: "a", Data: []byte("2")}, {Kind: "l", Key: "a", Data: []byte("2")}})
+	m.add([]model.Change{{
+		Kind: "k",
+		Key:  "c",
+		Data: []byte("2"),
+	}, {Kind: "k", Key: "a", Data: []byte("2")}, {Kind: "l", Key: "a", Data: []byte("2")}})
 	m.add([]model.Change{{Kind: "k", Key: "c"}, {Kind: "k", Key: "a", Data: []byte("3")}})
 	want := []store.Change{{Kind: "k", Key: "a", Data: []byte("3")}, {Kind: "k", Key: "b", Data: []byte("1")},
 		{Kind: "k", Key: "c"}, {Kind: "l", Key: "a", Data: []byte("2")}}

@@ -90,7 +90,12 @@ type result struct {
 // Open acquires the lease and loads the state. The engine can be read immediately, but accepts changes only
 // while Run is running.
 func Open(ctx context.Context, cfg Config) (*Engine, error) {
-	e := &Engine{cfg: cfg, requests: make(chan *request, 256), lostLease: make(chan struct{}), stopped: make(chan struct{})}
+	e := &Engine{
+		cfg:       cfg,
+		requests:  make(chan *request, 256),
+		lostLease: make(chan struct{}),
+		stopped:   make(chan struct{}),
+	}
 	ch := make(chan struct{})
 	e.changed.Store(&ch)
 	lease, err := cfg.Store.Lead(ctx, cfg.Holder, cfg.Now(), cfg.LeaseTTL)
@@ -258,7 +263,9 @@ func (e *Engine) Current() error {
 var (
 	// ErrLeaseExpired is returned by Current and CanInstruct until the lease is acquired again.
 	ErrLeaseExpired = errors.New("the database lease has expired and could not be renewed")
-	errSafeMode     = errors.New("the controller is in safe mode because its database may be incomplete, so it changes nothing on the nodes: review the pending changes with 'linstor controller compare' and confirm them there, or restore a newer database backup")
+	errSafeMode     = errors.New("the controller is in safe mode because its database may be incomplete, " +
+		"so it changes nothing on the nodes: review the pending changes with 'linstor controller compare' and " +
+		"confirm them there, or restore a newer database backup")
 )
 
 // Writable returns nil if changes can be stored, and otherwise the reason why they cannot.
@@ -344,7 +351,13 @@ func (e *Engine) Preview(actor string, fn func(*model.Tx) error) (*model.Tx, err
 }
 
 func (e *Engine) beginOn(w *model.World, actor string) *model.Tx {
-	return w.Begin(model.Env{Now: e.cfg.Now(), NewUUID: e.cfg.NewUUID, Secret: e.cfg.Secret, Random: e.cfg.Random, Actor: actor})
+	return w.Begin(model.Env{
+		Now:     e.cfg.Now(),
+		NewUUID: e.cfg.NewUUID,
+		Secret:  e.cfg.Secret,
+		Random:  e.cfg.Random,
+		Actor:   actor,
+	})
 }
 
 // Await blocks until cond is true for the current World, or until ctx is canceled.

@@ -62,7 +62,8 @@ func (e *Engine) journalEntry(rev uint64, done []evaluated, changes []store.Chan
 			out.Changes = append(out.Changes, fmt.Sprintf("… and %d more", len(changes)-i))
 			break
 		}
-		out.Changes = append(out.Changes, changeVerb(done[0].out.Base, done[len(done)-1].out.World, c)+" "+c.Kind+" "+c.Key)
+		out.Changes = append(out.Changes,
+			changeVerb(done[0].out.Base, done[len(done)-1].out.World, c)+" "+c.Kind+" "+c.Key)
 	}
 	return out
 }

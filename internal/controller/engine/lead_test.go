@@ -22,7 +22,9 @@ type partitionedStore struct {
 	unreachable atomic.Bool
 }
 
-func (d *partitionedStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+func (d *partitionedStore) Lead(
+	ctx context.Context, holder string, now time.Time, ttl time.Duration,
+) (store.Lease, error) {
 	if d.unreachable.Load() {
 		return store.Lease{}, errors.New("no response")
 	}
@@ -90,7 +92,8 @@ func TestExpiredLeaseReloadsState(t *testing.T) {
 		old.unreachable.Store(false)
 		time.Sleep(time.Minute)
 		if a.CanInstruct() != nil || !has(a.World(), "meanwhile") {
-			t.Errorf("CanInstruct() = %v, sees the other controller's change: %v", a.CanInstruct(), has(a.World(), "meanwhile"))
+			t.Errorf("CanInstruct() = %v, sees the other controller's change: %v",
+				a.CanInstruct(), has(a.World(), "meanwhile"))
 		}
 	})
 }
@@ -100,8 +103,14 @@ func TestExpiredLeaseReloadsState(t *testing.T) {
 func TestUnknownOutcomeNotifiesListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := mem.NewDisk()
-		e, err := Open(t.Context(), Config{Store: disk.Open(), Holder: "a", Log: slog.New(slog.DiscardHandler), Now: time.Now,
-			NewUUID: uuid.NewString, LeaseTTL: time.Minute})
+		e, err := Open(t.Context(), Config{
+			Store:    disk.Open(),
+			Holder:   "a",
+			Log:      slog.New(slog.DiscardHandler),
+			Now:      time.Now,
+			NewUUID:  uuid.NewString,
+			LeaseTTL: time.Minute,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +155,8 @@ func TestLostRecordsEnterSafeMode(t *testing.T) {
 		e, stop := startLeader(t, disk.Open(), "a")
 		defer stop()
 		if e.CanInstruct() == nil || e.World().ControllerStatus().SafeModeReason == "" || e.Writable() != nil {
-			t.Errorf("CanInstruct() = %v, safe mode reason: %q, Writable() = %v", e.CanInstruct(), e.World().ControllerStatus().SafeModeReason, e.Writable())
+			t.Errorf("CanInstruct() = %v, safe mode reason: %q, Writable() = %v",
+				e.CanInstruct(), e.World().ControllerStatus().SafeModeReason, e.Writable())
 		}
 		if err := e.LeaveSafeMode(t.Context(), "an operator"); err != nil || e.CanInstruct() != nil {
 			t.Errorf("LeaveSafeMode() = %v, CanInstruct() = %v", err, e.CanInstruct())

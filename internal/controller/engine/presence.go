@@ -22,7 +22,9 @@ func presenceIn(w *model.World, c store.Change) presence {
 	case "node":
 		return find(w.Nodes, c.Key, func(n *model.Node) bool { return n.Deleting != nil })
 	case "resource-definition":
-		return find(w.Definitions, c.Key, func(d *model.Definition) bool { return d.Deleting != nil && d.Rollback == nil })
+		return find(w.Definitions, c.Key, func(d *model.Definition) bool {
+			return d.Deleting != nil && d.Rollback == nil
+		})
 	case "resource":
 		return find(w.Resources, c.Key, func(r *model.Resource) bool { return r.Deleting != nil })
 	case "snapshot-definition":

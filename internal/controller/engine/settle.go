@@ -27,7 +27,8 @@ func Settle(tx *model.Tx, rules []Rule) error {
 	for i := 0; quiet < len(rules); i++ {
 		if i%len(rules) == 0 {
 			if i == maxRounds*len(rules) {
-				return fmt.Errorf("the rules do not converge; these rules still write after %d rounds: %s", maxRounds, strings.Join(writers, ", "))
+				return fmt.Errorf("the rules do not converge; these rules still write after %d rounds: %s",
+					maxRounds, strings.Join(writers, ", "))
 			}
 			writers = writers[:0]
 		}

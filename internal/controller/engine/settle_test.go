@@ -25,7 +25,8 @@ func TestSettle(t *testing.T) {
 		return tx
 	}
 	tx := begin()
-	if err := Settle(tx, []Rule{setTo("last", "3", "4"), setTo("second", "2", "3"), setTo("first", "1", "2")}); err != nil {
+	if err := Settle(tx,
+		[]Rule{setTo("last", "3", "4"), setTo("second", "2", "3"), setTo("first", "1", "2")}); err != nil {
 		t.Fatal(err)
 	}
 	if s, _ := tx.KeyValueStores.Get("s"); s.Props["k"] != "4" {

@@ -51,8 +51,17 @@ func (b *Store) AddRemote(node string, e link.ErrorReport) {
 		b.drop(b.reports[oldest])
 		b.reports = append(b.reports[:oldest:oldest], b.reports[oldest+1:]...)
 	}
-	b.insert(v1.ErrorReport{NodeName: node, ErrorTime: at.UnixMilli(), Filename: name, Module: moduleSatellite, Version: oneLine(e.Version),
-		Exception: "step failed", ExceptionMessage: truncate(e.Message), OriginMethod: oneLine(e.Operation), Text: text})
+	b.insert(v1.ErrorReport{
+		NodeName:         node,
+		ErrorTime:        at.UnixMilli(),
+		Filename:         name,
+		Module:           moduleSatellite,
+		Version:          oneLine(e.Version),
+		Exception:        "step failed",
+		ExceptionMessage: truncate(e.Message),
+		OriginMethod:     oneLine(e.Operation),
+		Text:             text,
+	})
 }
 
 // insert adds a report, and deletes the oldest one if there are too many. The caller holds mu.
@@ -77,13 +86,16 @@ func renderRemote(node string, e link.ErrorReport, at time.Time) string {
 			fmt.Fprintf(&s, "%-32s    %s\n", name+":", value)
 		}
 	}
-	for _, f := range [][2]string{{"Application", "Holdfast"}, {"Module", moduleSatellite}, {"Version", oneLine(e.Version)},
-		{"Error time", at.Format(time.RFC3339)}, {"Node", node}, {"Operation", oneLine(e.Operation)}, {"Resource", oneLine(e.Resource)}} {
+	for _, f := range [][2]string{{"Application", "Holdfast"}, {"Module", moduleSatellite},
+		{"Version", oneLine(e.Version)},
+		{"Error time", at.Format(time.RFC3339)}, {"Node", node}, {"Operation", oneLine(e.Operation)},
+		{"Resource", oneLine(e.Resource)}} {
 		field(f[0], f[1])
 	}
 	fmt.Fprintf(&s, "\n%s\n\nReported error:\n===============\n\n", line)
 	field("Class name", "step failed")
-	for _, f := range [][2]string{{"Error message", e.Message}, {"Cause", e.Cause}, {"Correction", e.Correction}, {"Details", e.Details}} {
+	for _, f := range [][2]string{{"Error message", e.Message}, {"Cause", e.Cause}, {"Correction", e.Correction},
+		{"Details", e.Details}} {
 		field(f[0], truncate(f[1]))
 	}
 	s.WriteString("\nEND OF ERROR REPORT.\n")

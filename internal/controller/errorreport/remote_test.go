@@ -25,8 +25,16 @@ func open(t *testing.T, dir string) *Store {
 func TestAddRemote(t *testing.T) {
 	dir := t.TempDir()
 	b := open(t, dir)
-	e := link.ErrorReport{ID: "6ABCDEF0-12345-000001", TimeMS: 1_800_000_123_000, Version: "2", Operation: "work", Resource: "web",
-		Message: "It failed.\nNode: other\nModule: Controller", Cause: "disk", Details: "lvcreate …"}
+	e := link.ErrorReport{
+		ID:        "6ABCDEF0-12345-000001",
+		TimeMS:    1_800_000_123_000,
+		Version:   "2",
+		Operation: "work",
+		Resource:  "web",
+		Message:   "It failed.\nNode: other\nModule: Controller",
+		Cause:     "disk",
+		Details:   "lvcreate …",
+	}
 	b.AddRemote("n1", e)
 	b.AddRemote("n1", e)
 	for name, reports := range map[string]*Store{"now": b, "after a restart": open(t, dir)} {
@@ -36,7 +44,8 @@ func TestAddRemote(t *testing.T) {
 		}
 		r := got[0]
 		fromSatellite := r.NodeName == "n1" && r.Module == "Satellite" && r.Version == "2"
-		identified := r.OriginMethod == "work" && r.ErrorTime == e.TimeMS && r.Filename == "ErrorReport-6ABCDEF0-12345-000001.log"
+		identified := r.OriginMethod == "work" && r.ErrorTime == e.TimeMS &&
+			r.Filename == "ErrorReport-6ABCDEF0-12345-000001.log"
 		hasText := strings.HasPrefix(r.ExceptionMessage, "It failed.") && strings.Contains(r.Text, "lvcreate")
 		if !fromSatellite || !identified || !hasText {
 			t.Errorf("%s: %+v", name, r)

@@ -57,7 +57,8 @@ func (b *Store) load() error {
 		b.reports = append(b.reports, parse(filepath.Base(n), string(data), info.ModTime()))
 		// Do not overwrite the reports of an earlier run that started in the same second.
 		var nr int
-		if _, err := fmt.Sscanf(filepath.Base(n), fmt.Sprintf("ErrorReport-%08X-%05X-%%06d.log", b.epoch, b.nodePart()), &nr); err == nil {
+		if _, err := fmt.Sscanf(filepath.Base(n), fmt.Sprintf("ErrorReport-%08X-%05X-%%06d.log", b.epoch, b.nodePart()),
+			&nr); err == nil {
 			b.next = max(b.next, nr+1)
 		}
 	}
@@ -108,8 +109,18 @@ func (b *Store) Add(op, peer string, err error, stack string) string {
 	at := b.now().UTC()
 	text := render(b, id, op, peer, err, stack, at)
 	name := "ErrorReport-" + id + ".log"
-	b.insert(v1.ErrorReport{NodeName: b.node, ErrorTime: at.UnixMilli(), Filename: name, Module: b.module,
-		Version: b.version, Peer: peer, Exception: fmt.Sprintf("%T", err), ExceptionMessage: err.Error(), OriginMethod: op, Text: text})
+	b.insert(v1.ErrorReport{
+		NodeName:         b.node,
+		ErrorTime:        at.UnixMilli(),
+		Filename:         name,
+		Module:           b.module,
+		Version:          b.version,
+		Peer:             peer,
+		Exception:        fmt.Sprintf("%T", err),
+		ExceptionMessage: err.Error(),
+		OriginMethod:     op,
+		Text:             text,
+	})
 	return id
 }
 

@@ -14,9 +14,12 @@ import (
 // the time since the last successful verification.
 func (s *snapshot) backups(out chan<- prometheus.Metric) {
 	labels := []string{"resource", "remote"}
-	age := prometheus.NewDesc("holdfast_backup_age_seconds", "Age of the newest intact backup that this cluster has created.", labels, nil)
-	verificationAge := prometheus.NewDesc("holdfast_backup_verification_age_seconds", "Time since a backup last passed a verification or restore test.", labels, nil)
-	active := prometheus.NewDesc("holdfast_backup_transfers", "Number of backups, restores and verifications in progress.", nil, nil)
+	age := prometheus.NewDesc("holdfast_backup_age_seconds",
+		"Age of the newest intact backup that this cluster has created.", labels, nil)
+	verificationAge := prometheus.NewDesc("holdfast_backup_verification_age_seconds",
+		"Time since a backup last passed a verification or restore test.", labels, nil)
+	active := prometheus.NewDesc("holdfast_backup_transfers",
+		"Number of backups, restores and verifications in progress.", nil, nil)
 	intact, verified, n := map[[2]string]*model.Transfer{}, map[[2]string]*model.Transfer{}, 0
 	for t := range s.world.Transfers.All {
 		key, newest := [2]string{t.Definition, t.Remote}, intact

@@ -16,11 +16,26 @@ func TestMayBeDamaged(t *testing.T) {
 		backup model.Transfer
 		want   bool
 	}{
-		"the damaged backup":     {model.Transfer{Definition: "db", Backup: "full", Requested: before}, true},
-		"an earlier incremental": {model.Transfer{Definition: "db", Backup: "b", BaseBackup: "a", Requested: before}, true},
-		"a later incremental":    {model.Transfer{Definition: "db", Backup: "b", BaseBackup: "a", Requested: after}, false},
-		"another full backup":    {model.Transfer{Definition: "db", Backup: "b", Requested: before}, false},
-		"another resource":       {model.Transfer{Definition: "web", Backup: "b", BaseBackup: "a", Requested: before}, false},
+		"the damaged backup": {model.Transfer{Definition: "db", Backup: "full", Requested: before}, true},
+		"an earlier incremental": {model.Transfer{
+			Definition: "db",
+			Backup:     "b",
+			BaseBackup: "a",
+			Requested:  before,
+		}, true},
+		"a later incremental": {model.Transfer{
+			Definition: "db",
+			Backup:     "b",
+			BaseBackup: "a",
+			Requested:  after,
+		}, false},
+		"another full backup": {model.Transfer{Definition: "db", Backup: "b", Requested: before}, false},
+		"another resource": {model.Transfer{
+			Definition: "web",
+			Backup:     "b",
+			BaseBackup: "a",
+			Requested:  before,
+		}, false},
 	} {
 		tc.backup.Remote = "s3"
 		if got := mayBeDamaged(tx.World, &tc.backup); got != tc.want {

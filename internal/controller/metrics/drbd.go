@@ -17,8 +17,10 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 	perVolume := []string{"resource", "node", "peer", "volume"}
 	connection := prometheus.NewDesc("holdfast_drbd_connection_state",
 		"State of a DRBD connection: 9 Connected, 8 Connecting, 0 StandAlone, -1 unknown.", pair, nil)
-	outOfSync := prometheus.NewDesc("holdfast_drbd_out_of_sync_bytes", "Amount of data that is out of sync with a peer.", perVolume, nil)
-	done := prometheus.NewDesc("holdfast_drbd_done_percent", "Progress of a running resync or online verification.", perVolume, nil)
+	outOfSync := prometheus.NewDesc("holdfast_drbd_out_of_sync_bytes",
+		"Amount of data that is out of sync with a peer.", perVolume, nil)
+	done := prometheus.NewDesc("holdfast_drbd_done_percent", "Progress of a running resync or online verification.",
+		perVolume, nil)
 	states := drbd.ConnectionStates()
 	for st := range s.world.ResourceStatus.All {
 		if st.DRBD == nil || !s.world.Online(st.Node) {
@@ -43,15 +45,19 @@ func (s *snapshot) replication(out chan<- prometheus.Metric) {
 // replicaState exports the conditions that prevent a replica from serving I/O.
 func replicaState(out chan<- prometheus.Metric, definition string, st *model.ResourceStatus, diskful bool) {
 	for _, reason := range st.DRBD.Suspended {
-		gauge(out, prometheus.NewDesc("holdfast_drbd_suspended", "1 while DRBD has suspended I/O.", []string{"resource", "node", "reason"}, nil), 1, definition, st.Node, reason)
+		gauge(out, prometheus.NewDesc("holdfast_drbd_suspended", "1 while DRBD has suspended I/O.",
+			[]string{"resource", "node", "reason"}, nil), 1, definition, st.Node, reason)
 	}
 	for _, v := range st.Volumes {
 		labels, values := []string{"resource", "node", "volume"}, []string{definition, st.Node, strconv.Itoa(v.Number)}
 		if v.DRBD != nil && v.DRBD.Quorum != nil && !*v.DRBD.Quorum {
-			gauge(out, prometheus.NewDesc("holdfast_drbd_quorum_lost", "1 while a volume has no quorum.", labels, nil), 1, values...)
+			gauge(out, prometheus.NewDesc("holdfast_drbd_quorum_lost", "1 while a volume has no quorum.", labels, nil),
+				1, values...)
 		}
 		if diskful && v.DiskState != drbd.DiskUpToDate {
-			gauge(out, prometheus.NewDesc("holdfast_drbd_disk_not_up_to_date", "1 while a diskful replica is not UpToDate.", append(labels, "state"), nil), 1, append(values, v.DiskState)...)
+			gauge(out, prometheus.NewDesc("holdfast_drbd_disk_not_up_to_date",
+				"1 while a diskful replica is not UpToDate.", append(labels, "state"), nil), 1,
+				append(values, v.DiskState)...)
 		}
 	}
 }

@@ -12,10 +12,15 @@ import (
 func (s *snapshot) health(out chan<- prometheus.Metric) {
 	st := alerts.Status(s.world)
 	data := prometheus.NewDesc("holdfast_resources", "Number of resources by health.", []string{"state"}, nil)
-	for state, n := range map[string]int{"healthy": st.Resources.Healthy, "pending": st.Resources.Pending, "syncing": st.Resources.Syncing,
+	for state, n := range map[string]int{
+		"healthy":      st.Resources.Healthy,
+		"pending":      st.Resources.Pending,
+		"syncing":      st.Resources.Syncing,
 		"unreplicated": st.Resources.Unreplicated,
-		"degraded":     st.Resources.Degraded, "unreachable": st.Resources.Unreachable,
-		"unknown": st.Resources.Unknown} {
+		"degraded":     st.Resources.Degraded,
+		"unreachable":  st.Resources.Unreachable,
+		"unknown":      st.Resources.Unknown,
+	} {
 		gauge(out, data, float64(n), state)
 	}
 	count := map[[2]string]int{}

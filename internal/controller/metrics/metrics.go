@@ -59,7 +59,8 @@ func (c *Collector) Observe(call string, _ int, took time.Duration) {
 // Handler serves /metrics.
 func (c *Collector) Handler() http.Handler {
 	fixed := prometheus.NewRegistry()
-	fixed.MustRegister(c.requests, c.links, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	fixed.MustRegister(c.requests, c.links, collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.scrapes.Add(1)
 		began := time.Now()
@@ -98,7 +99,8 @@ func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, v float64, labels .
 // Collect implements prometheus.Collector.
 func (s *snapshot) Collect(out chan<- prometheus.Metric) {
 	v := s.c.version
-	gauge(out, desc("info", "Version of the controller.", "version", "buildtime", "gitid"), 1, v.Version, v.BuildTime, v.GitHash)
+	gauge(out, desc("info", "Version of the controller.", "version", "buildtime", "gitid"), 1, v.Version,
+		v.BuildTime, v.GitHash)
 	s.nodes(out)
 	s.health(out)
 	s.backups(out)
@@ -114,12 +116,15 @@ func (s *snapshot) Collect(out chan<- prometheus.Metric) {
 	if s.want.reports {
 		gauge(out, desc("error_reports_count", "Number of error reports."), float64(len(s.c.reports.List())))
 	}
-	out <- prometheus.MustNewConstMetric(desc("scrape_requests_count", "Number of scrapes."), prometheus.CounterValue, float64(s.c.scrapes.Load()))
+	out <- prometheus.MustNewConstMetric(desc("scrape_requests_count", "Number of scrapes."), prometheus.CounterValue,
+		float64(s.c.scrapes.Load()))
 	gauge(out, desc("scrape_duration_seconds", "Duration of this scrape."), time.Since(s.began).Seconds())
 }
 
-var nodeStates = map[string]float64{"OFFLINE": 0, "CONNECTED": 1, "ONLINE": 2, "VERSION_MISMATCH": 3, "FULL_SYNC_FAILED": 4,
-	"AUTHENTICATION_ERROR": 5, "UNKNOWN": 6, "HOSTNAME_MISMATCH": 7, "OTHER_CONTROLLER": 8, "AUTHENTICATED": 9, "NO_STLT_CONN": 10}
+var nodeStates = map[string]float64{"OFFLINE": 0, "CONNECTED": 1, "ONLINE": 2, "VERSION_MISMATCH": 3,
+	"FULL_SYNC_FAILED":     4,
+	"AUTHENTICATION_ERROR": 5, "UNKNOWN": 6, "HOSTNAME_MISMATCH": 7, "OTHER_CONTROLLER": 8, "AUTHENTICATED": 9,
+	"NO_STLT_CONN": 10}
 
 func (s *snapshot) nodes(out chan<- prometheus.Metric) {
 	labels := []string{"address", "encryption", "port", "node", "nodetype"}
@@ -143,7 +148,8 @@ func (s *snapshot) nodes(out chan<- prometheus.Metric) {
 }
 
 func (s *snapshot) definitions(out chan<- prometheus.Metric) {
-	count := desc("resource_definition_resource_count", "Number of resources of a definition.", "name", "resource_group")
+	count := desc("resource_definition_resource_count", "Number of resources of a definition.", "name",
+		"resource_group")
 	size := desc("volume_definition_size_bytes", "Size of a volume.", "name", "volume_number", "resource_group")
 	for d := range s.world.Definitions.All {
 		n := 0
@@ -157,7 +163,8 @@ func (s *snapshot) definitions(out chan<- prometheus.Metric) {
 	}
 }
 
-var diskStates = map[string]float64{"UpToDate": 1, "Created": 2, "Attached": 3, "Diskless": 4, "Inconsistent": 5, "Failed": 6,
+var diskStates = map[string]float64{"UpToDate": 1, "Created": 2, "Attached": 3, "Diskless": 4, "Inconsistent": 5,
+	"Failed":       6,
 	"To: Creating": 7, "To: Attachable": 8, "To: Attaching": 9, "Diskless(Detached)": 90}
 
 func (s *snapshot) resources(out chan<- prometheus.Metric) {

@@ -195,7 +195,8 @@ func (c *cluster) checkAutomatic(action string, want int, run func()) {
 		c.t.Fatalf("%s removed the last UpToDate replica, on %s: %s", action, node, c.summary())
 	}
 	if now := replica.EventualDiskfulCount(c.w, "d"); now > max(want, countBefore) {
-		c.t.Fatalf("%s resulted in %d replicas, up from %d, but %d are desired: %s", action, now, countBefore, want, c.summary())
+		c.t.Fatalf("%s resulted in %d replicas, up from %d, but %d are desired: %s",
+			action, now, countBefore, want, c.summary())
 	}
 }
 
@@ -218,7 +219,9 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 			case op == 4:
 				c.checkAutomatic("maintenance", want, c.runMaintenance)
 			case op == 5:
-				c.checkAutomatic("balancing", want, func() { c.do(func(tx *model.Tx) error { placement.Balance(tx); return nil }) })
+				c.checkAutomatic("balancing", want, func() {
+					c.do(func(tx *model.Tx) error { placement.Balance(tx); return nil })
+				})
 			case op == 6 && !has:
 				kind := rapid.SampledFrom([]model.DisklessKind{model.Diskful, model.DRBDDiskless}).Draw(rt, "kind")
 				if node, _ := c.w.Nodes.Get(n); !node.Evacuating && !node.Evicted {
@@ -233,7 +236,9 @@ func TestAutomaticActionsAreSafe(t *testing.T) {
 					_ = c.addDisk(n, "")
 				}
 			case op == 9:
-				c.checkAutomatic("a node going online or offline", want, func() { c.setOnline(n, rapid.Bool().Draw(rt, "online")) })
+				c.checkAutomatic("a node going online or offline", want, func() {
+					c.setOnline(n, rapid.Bool().Draw(rt, "online"))
+				})
 			case op == 10:
 				c.checkAutomatic("evacuating", want, func() { c.evacuate(n, nil, nil) })
 			case op == 11:

@@ -76,7 +76,9 @@ func TestBlockSize(t *testing.T) {
 		_, err := placement.Autoplace(tx, &trace, "d", &v1.AutoSelectFilter{PlaceCount: &count}, nil)
 		return err
 	})
-	if !slices.ContainsFunc(trace.Rows(), func(r placer.Row) bool { return r.NodeName == "n2" && r.Code == placer.CodeMinIOSize }) {
+	if !slices.ContainsFunc(trace.Rows(), func(r placer.Row) bool {
+		return r.NodeName == "n2" && r.Code == placer.CodeMinIOSize
+	}) {
 		t.Errorf("the placer's trace does not explain n2: %+v", trace.Rows())
 	}
 	if _, ok := c.w.Resources.Get("d", "n3"); !ok {
@@ -99,7 +101,10 @@ func TestBlockSize(t *testing.T) {
 
 // A block size that a user has set for all volumes is not lowered, and automatic management can be disabled.
 func TestBlockSizeRespectsUserSettings(t *testing.T) {
-	for name, set := range map[string]map[string]string{"larger": {keyBlockSize: "4096"}, "off": {keyAutoBlock: "False"}} {
+	for name, set := range map[string]map[string]string{
+		"larger": {keyBlockSize: "4096"},
+		"off":    {keyAutoBlock: "False"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 2, 2)
 			c.setPool("n0", 2048, 64, "9.22.0")

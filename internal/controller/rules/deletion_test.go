@@ -25,9 +25,18 @@ func oneReplica(t *testing.T) *model.World {
 	return applyChange(t, model.NewWorld(), func(tx *model.Tx) {
 		tx.PutNode(&model.Node{Name: "n", UUID: "n", Type: model.NodeSatellite})
 		tx.PutPool(&model.Pool{Node: "n", Name: "p", Kind: v1.ProviderKindFileThin})
-		tx.PutDefinition(&model.Definition{Name: "d", UUID: "d", Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 4}}})
-		tx.PutResource(&model.Resource{Definition: "d", Node: "n", UUID: "r", Stack: []v1.LayerType{v1.LayerTypeStorage},
-			Volumes: []model.Volume{{Number: 0, UUID: "v", Pool: "p"}}})
+		tx.PutDefinition(&model.Definition{
+			Name:    "d",
+			UUID:    "d",
+			Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 4}},
+		})
+		tx.PutResource(&model.Resource{
+			Definition: "d",
+			Node:       "n",
+			UUID:       "r",
+			Stack:      []v1.LayerType{v1.LayerTypeStorage},
+			Volumes:    []model.Volume{{Number: 0, UUID: "v", Pool: "p"}},
+		})
 	})
 }
 
@@ -107,7 +116,8 @@ func TestTakeOverEndsWithTheReport(t *testing.T) {
 	if r.Volumes[0].TakeOver || !r.Volumes[0].Created {
 		t.Errorf("after the report: %+v", r.Volumes[0])
 	}
-	if updated := desired.Resource(w, r); updated.Fingerprint != instruction.Fingerprint || updated.Volumes[0].TakeOver {
+	if updated := desired.Resource(w, r); updated.Fingerprint != instruction.Fingerprint ||
+		updated.Volumes[0].TakeOver {
 		t.Errorf("the instruction changed when the grant ended: %+v", updated)
 	}
 }

@@ -33,7 +33,11 @@ func newFormerPeers(tx *model.Tx, definition string) []model.FormerPeer {
 		}
 		current, ok := tx.Resources.Get(old.Definition, old.Node)
 		if !ok || current.UUID != old.UUID || isDepartedDiskless(current) {
-			out = append(out, model.FormerPeer{NodeID: old.DRBD.NodeID, Sequence: tx.Now.UnixNano(), HadDisk: replica.NeedsMetadata(old) || old.Removals > 0})
+			out = append(out, model.FormerPeer{
+				NodeID:   old.DRBD.NodeID,
+				Sequence: tx.Now.UnixNano(),
+				HadDisk:  replica.NeedsMetadata(old) || old.Removals > 0,
+			})
 		}
 	}
 	return out

@@ -17,8 +17,10 @@ func (c *cluster) expectJoined(node string, want bool) {
 	c.t.Helper()
 	r := c.replica(node)
 	instruction := desired.Resource(c.w, r)
-	if participates := !instruction.Inactive && len(instruction.DRBD.Nodes) > 1; participates != want || membership.IsJoining(r) == want {
-		c.t.Errorf("replica on %s participates: %v, want %v (joining: %v)", node, participates, want, membership.IsJoining(r))
+	if participates := !instruction.Inactive && len(instruction.DRBD.Nodes) > 1; participates != want ||
+		membership.IsJoining(r) == want {
+		c.t.Errorf("replica on %s participates: %v, want %v (joining: %v)",
+			node, participates, want, membership.IsJoining(r))
 	}
 }
 
@@ -269,7 +271,9 @@ func TestNewReplicaWaitsForAppliedConfig(t *testing.T) {
 // it.
 func TestNewReplicaIgnoresReplicaThatIsDown(t *testing.T) {
 	c := withJoiningReplica(t)
-	c.amendReport("n1", func(st *model.ResourceStatus) { st.Progress, st.DRBD = model.ProgressFailed, &link.DRBDReport{} })
+	c.amendReport("n1", func(st *model.ResourceStatus) {
+		st.Progress, st.DRBD = model.ProgressFailed, &link.DRBDReport{}
+	})
 	c.expectJoined("n2", false)
 	c.reportLink("n0", "n1", "Connecting")
 	c.expectJoined("n2", true)
@@ -306,7 +310,12 @@ func (c *cluster) countsDiskVote(node, peer string) bool {
 func (c *cluster) reportQuorum(node string, has bool) {
 	c.t.Helper()
 	c.amendReport(node, func(st *model.ResourceStatus) {
-		st.Volumes = []model.VolumeStatus{{Number: 0, UsableKiB: 1024, DiskState: "UpToDate", DRBD: &link.DRBDVolumeReport{MetaReady: true, Quorum: &has}}}
+		st.Volumes = []model.VolumeStatus{{
+			Number:    0,
+			UsableKiB: 1024,
+			DiskState: "UpToDate",
+			DRBD:      &link.DRBDVolumeReport{MetaReady: true, Quorum: &has},
+		}}
 	})
 }
 

@@ -50,7 +50,8 @@ func (c *cluster) mayConnect(node, peer string) bool {
 	for _, n := range desired.Resource(c.w, r).DRBD.Nodes {
 		if n.Name == peer {
 			o, ok := c.w.Resources.Get("d", peer)
-			return ok && slices.Contains([]membership.Reason{membership.Connected, membership.NoDisks}, membership.IsolationReason(r, o))
+			return ok && slices.Contains([]membership.Reason{membership.Connected, membership.NoDisks},
+				membership.IsolationReason(r, o))
 		}
 	}
 	return false
@@ -117,7 +118,9 @@ func TestDeletionWaitsForConnectedPeer(t *testing.T) {
 	if !membership.IsDeletionDeferred(c.replica("n0")) {
 		t.Error("the deletion proceeds although no peer is known to have the data")
 	}
-	c.amendReport("n0", func(st *model.ResourceStatus) { st.DRBD.Links = []link.DRBDLink{disconnected("n1"), connected("n2")} })
+	c.amendReport("n0", func(st *model.ResourceStatus) {
+		st.DRBD.Links = []link.DRBDLink{disconnected("n1"), connected("n2")}
+	})
 	if membership.IsDeletionDeferred(c.replica("n0")) {
 		t.Error("the deletion is still deferred")
 	}

@@ -20,16 +20,26 @@ const (
 // replicatedPair returns a World with a volume that is being grown on two online nodes.
 func replicatedPair(t *testing.T) *model.World {
 	return applyChange(t, model.NewWorld(), func(tx *model.Tx) {
-		tx.PutDefinition(&model.Definition{Name: "d", UUID: "d", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		tx.PutDefinition(&model.Definition{
+			Name:  "d",
+			UUID:  "d",
+			Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
 			Props: map[string]string{"DrbdOptions/auto-add-quorum-tiebreaker": "false"},
 			Volumes: []model.VolumeDefinition{{Number: 0, UUID: "vd", SizeKiB: newKiB, Minor: 1000, Initialized: true,
-				Resize: &model.Resize{FromKiB: oldKiB, NetKiB: oldKiB}}}})
+				Resize: &model.Resize{FromKiB: oldKiB, NetKiB: oldKiB}}},
+		})
 		for i, n := range []string{"a", "b"} {
 			tx.PutNode(&model.Node{Name: n, UUID: n, Type: model.NodeSatellite})
 			tx.SetNodeStatus(&model.NodeStatus{Node: n, State: model.ConnOnline})
 			tx.PutPool(&model.Pool{Node: n, Name: "p", Kind: v1.ProviderKindLvmThin})
-			tx.PutResource(&model.Resource{Definition: "d", Node: n, UUID: "r" + n, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-				DRBD: &model.ReplicaDRBD{NodeID: i, Ports: []int{7000}, PeerSlots: 7}, Volumes: []model.Volume{{Number: 0, UUID: "v" + n, Pool: "p", Created: true}}})
+			tx.PutResource(&model.Resource{
+				Definition: "d",
+				Node:       n,
+				UUID:       "r" + n,
+				Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+				DRBD:       &model.ReplicaDRBD{NodeID: i, Ports: []int{7000}, PeerSlots: 7},
+				Volumes:    []model.Volume{{Number: 0, UUID: "v" + n, Pool: "p", Created: true}},
+			})
 		}
 	})
 }
@@ -46,9 +56,21 @@ func reportSizes(t *testing.T, w *model.World, node string, backing, device int6
 		if grow := desired.Resource(tx.World, r).DRBD.Volumes[0].Grow; current && grow != nil {
 			grown = grow.Step
 		}
-		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: node, Fingerprint: fingerprint, Progress: model.ProgressReady, InUse: &inUse,
-			Volumes: []model.VolumeStatus{{Number: 0, UsableKiB: device, DiskState: drbd.DiskUpToDate, DRBD: &link.DRBDVolumeReport{Grown: grown}, Layers: []model.LayerStatus{
-				{Layer: v1.LayerTypeDrbd, UsableKiB: device}, {Layer: v1.LayerTypeStorage, UsableKiB: backing}}}}})
+		tx.SetResourceStatus(&model.ResourceStatus{
+			Definition:  "d",
+			Node:        node,
+			Fingerprint: fingerprint,
+			Progress:    model.ProgressReady,
+			InUse:       &inUse,
+			Volumes: []model.VolumeStatus{{
+				Number:    0,
+				UsableKiB: device,
+				DiskState: drbd.DiskUpToDate,
+				DRBD:      &link.DRBDVolumeReport{Grown: grown},
+				Layers: []model.LayerStatus{
+					{Layer: v1.LayerTypeDrbd, UsableKiB: device}, {Layer: v1.LayerTypeStorage, UsableKiB: backing}},
+			}},
+		})
 	})
 }
 
@@ -77,7 +99,8 @@ func stepOn(w *model.World, node string) string {
 // A resize step starts only after every node has reported the previous step, regardless of the order of the
 // reports. Steps that one node performs for all run on the node where the volume is in use.
 func TestResizeSteps(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	for _, order := range [][]string{{"a", "b"}, {"b", "a"}} {
 		for _, primary := range []string{"", "a", "b"} {
 			t.Run(fmt.Sprint(order, "used on ", primary), func(t *testing.T) {
@@ -127,7 +150,8 @@ func TestResizeSteps(t *testing.T) {
 // DRBD is not instructed to grow while a disk is announced, and a pending step is withdrawn, because the new
 // disk waits until its peers have no pending work.
 func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	for range 2 {
 		for _, n := range []string{"a", "b"} {
@@ -142,9 +166,16 @@ func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
 			tx.PutNode(&model.Node{Name: "c", UUID: "c", Type: model.NodeSatellite})
 			tx.SetNodeStatus(&model.NodeStatus{Node: "c", State: model.ConnOnline})
 			tx.PutPool(&model.Pool{Node: "c", Name: "p", Kind: v1.ProviderKindLvmThin})
-			tx.PutResource(&model.Resource{Definition: "d", Node: "c", UUID: "rc", Diskless: model.DRBDDiskless, Toggle: toggle,
-				Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-				DRBD:  &model.ReplicaDRBD{NodeID: 2, Ports: []int{7000}, PeerSlots: 7}, Volumes: []model.Volume{{Number: 0, UUID: "vc", Pool: "p"}}})
+			tx.PutResource(&model.Resource{
+				Definition: "d",
+				Node:       "c",
+				UUID:       "rc",
+				Diskless:   model.DRBDDiskless,
+				Toggle:     toggle,
+				Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+				DRBD:       &model.ReplicaDRBD{NodeID: 2, Ports: []int{7000}, PeerSlots: 7},
+				Volumes:    []model.Volume{{Number: 0, UUID: "vc", Pool: "p"}},
+			})
 		})
 	}
 	announce(model.ToggleAddRequested)
@@ -163,17 +194,23 @@ func TestResizeAfterAnAnnouncedDisk(t *testing.T) {
 // A node that was offline is not instructed to grow until its peers have reconnected to it, which they do
 // once it has no pending work.
 func TestResizeWaitsForIsolationToEnd(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	w = applyChange(t, w, func(tx *model.Tx) {
 		r, _ := tx.Resources.Get("d", "b")
 		next, drbdState := *r, *r.DRBD
-		drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{Node: "a", Reason: model.IsolationNewReplica}}, &drbdState
+		drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{
+			Node:   "a",
+			Reason: model.IsolationNewReplica,
+		}}, &drbdState
 		tx.PutResource(&next)
 		tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOffline})
 	})
 	w = reportSizes(t, w, "b", large, oldKiB, false, true)
-	w = applyChange(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline}) })
+	w = applyChange(t, w, func(tx *model.Tx) {
+		tx.SetNodeStatus(&model.NodeStatus{Node: "a", State: model.ConnOnline})
+	})
 	w = reportSizes(t, w, "a", large, oldKiB, true, true)
 	if got := resizeOf(t, w); got == nil || got.Node != "" {
 		t.Fatalf("resize is %+v before all nodes are connected", got)

@@ -69,7 +69,10 @@ func TestMutualIsolationEnds(t *testing.T) {
 		for node, from := range map[string]string{"n0": "n2", "n2": "n0"} {
 			next := *c.replica(node)
 			drbdState := *next.DRBD
-			drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{Node: from, Reason: model.IsolationNewReplica}}, &drbdState
+			drbdState.Membership.Isolated, next.DRBD = []model.Isolation{{
+				Node:   from,
+				Reason: model.IsolationNewReplica,
+			}}, &drbdState
 			tx.PutResource(&next)
 		}
 		return nil

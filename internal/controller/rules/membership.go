@@ -43,7 +43,7 @@ func storeMembership(tx *model.Tx, r *model.Resource, m model.Membership) {
 // isPendingDiskful reports whether a replica is waiting to participate as a diskful replica, because it is
 // joining or has requested a disk.
 func isPendingDiskful(r *model.Resource) bool {
-	return membership.IsJoining(r) || r.Toggle == model.ToggleAddRequested && r.Deleting == nil
+	return membership.IsJoining(r) || (r.Toggle == model.ToggleAddRequested && r.Deleting == nil)
 }
 
 // isIntroducingDisk reports whether r is a diskful replica that is about to participate, or already

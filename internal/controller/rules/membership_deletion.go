@@ -35,14 +35,16 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 	if r.Deleting == nil || d.Deleting != nil {
 		return false
 	}
-	if r.Inactive && !replica.IsDeletionBlocked(tx.World, r) || membership.IsExcluded(r) {
+	if (r.Inactive && !replica.IsDeletionBlocked(tx.World, r)) || membership.IsExcluded(r) {
 		return false
 	}
 	if r.Diskless != model.Diskful {
 		return len(replica.NodesNeedingVote(tx.World, r)) > 0
 	}
 	others, volumes := remainingDiskful(tx, r), volumesWithData(d, r)
-	if len(others) == 0 || len(volumes) == 0 || slices.ContainsFunc(others, func(o *model.Resource) bool { return hasAllData(tx, r, o, volumes) }) {
+	if len(others) == 0 || len(volumes) == 0 || slices.ContainsFunc(others, func(o *model.Resource) bool {
+		return hasAllData(tx, r, o, volumes)
+	}) {
 		return false
 	}
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
@@ -52,7 +54,9 @@ func mustDeferDeletion(tx *model.Tx, d *model.Definition, r *model.Resource) boo
 		if membership.IsDeletionDeferred(r) && !storageMissing {
 			return true
 		}
-		return isJustDeleted(tx, r) && !slices.ContainsFunc(others, func(o *model.Resource) bool { return mayHaveLatestData(tx, r, o, volumes) })
+		return isJustDeleted(tx, r) && !slices.ContainsFunc(others, func(o *model.Resource) bool {
+			return mayHaveLatestData(tx, r, o, volumes)
+		})
 	case st.DRBD.DiskKept:
 		return true
 	}
@@ -90,13 +94,15 @@ func volumesWithData(d *model.Definition, r *model.Resource) []int {
 // hasAllData reports whether o is known to have all the data of r, which is being deleted. o must be
 // UpToDate, and must be connected to r if r is up, or must have been connected when r last reported.
 func hasAllData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
-	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !replica.IsUpWithoutPeer(tx.World, r.Definition, r.Node, o.Node) &&
+	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate) && !replica.IsUpWithoutPeer(tx.World, r.Definition,
+		r.Node, o.Node) &&
 		!replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
 }
 
 // mayHaveLatestData reports whether o may have the latest data, as far as the controller knows.
 func mayHaveLatestData(tx *model.Tx, r, o *model.Resource, volumes []int) bool {
-	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate, drbd.DiskConsistent) && !replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
+	return hasDiskStates(tx, o, volumes, drbd.DiskUpToDate, drbd.DiskConsistent) &&
+		!replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node)
 }
 
 // hasDiskStates reports whether the node of o is online and reports one of the given disk states for each of

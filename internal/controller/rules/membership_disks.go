@@ -79,7 +79,7 @@ func mustHideFrom(w *model.World, r, o *model.Resource) bool {
 		return false
 	}
 	wasHidden := slices.Contains(r.DRBD.Membership.Unannounced, o.Node)
-	return replica.IsUnreachable(w, o) || wasHidden && !replica.HasQuorum(w, o)
+	return replica.IsUnreachable(w, o) || (wasHidden && !replica.HasQuorum(w, o))
 }
 
 // unannouncedList builds the list of nodes to which an empty disk is not announced.

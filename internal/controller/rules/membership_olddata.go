@@ -31,7 +31,8 @@ func possiblyStalePeers(tx *model.Tx, r *model.Resource) []string {
 			continue
 		}
 		current, hasOthers := isProvenCurrent(w, r, o)
-		if wasTrusted := !justFailed && !slices.Contains(isolatedForVotes(r), o.Node); current || !hasOthers && wasTrusted {
+		if wasTrusted := !justFailed && !slices.Contains(isolatedForVotes(r), o.Node); current ||
+			(!hasOthers && wasTrusted) {
 			continue
 		}
 		out = append(out, o.Node)

@@ -56,7 +56,8 @@ func isolateUnreachable(tx *model.Tx, d *model.Definition) {
 // replica.
 func setIsolatedForNewReplica(tx *model.Tx, r *model.Resource, nodes []string) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return model.Key(n) == model.Key(r.Node) })
-	storeMembership(tx, r, r.DRBD.Membership.WithIsolation(isolations(model.IsolationNewReplica, nodes), model.IsolationNewReplica))
+	storeMembership(tx, r, r.DRBD.Membership.WithIsolation(isolations(model.IsolationNewReplica, nodes),
+		model.IsolationNewReplica))
 }
 
 // reviewIsolation updates the isolation of each replica. A replica may connect again to a peer that has
@@ -98,7 +99,9 @@ func voteIsolations(tx *model.Tx, r *model.Resource) []model.Isolation {
 	if justLostDisk(tx, r) {
 		lostDiskPeers = disconnectedDiskful(tx, r)
 	}
-	lostDiskPeers = slices.DeleteFunc(filterUninformed(tx.World, r.Definition, lostDiskPeers), func(node string) bool { return slices.Contains(stalePeers, node) })
+	lostDiskPeers = slices.DeleteFunc(filterUninformed(tx.World, r.Definition, lostDiskPeers), func(node string) bool {
+		return slices.Contains(stalePeers, node)
+	})
 	return append(isolations(model.IsolationOldData, stalePeers), isolations(model.IsolationLostDisk, lostDiskPeers)...)
 }
 
@@ -115,7 +118,8 @@ func justLostDisk(tx *model.Tx, r *model.Resource) bool {
 func disconnectedDiskful(tx *model.Tx, r *model.Resource) []string {
 	var nodes []string
 	for _, o := range replica.Replicas(tx.World, r.Definition) {
-		if !membership.IsLeaving(o) && replica.NeedsMetadata(o) && replica.IsDisconnected(tx.World, r.Definition, r.Node, o.Node) {
+		if !membership.IsLeaving(o) && replica.NeedsMetadata(o) && replica.IsDisconnected(tx.World, r.Definition,
+			r.Node, o.Node) {
 			nodes = append(nodes, o.Node)
 		}
 	}

@@ -19,8 +19,14 @@ func overNVMe(t *testing.T) *model.World {
 		target := *replicaOf(t, tx.World)
 		target.Stack = stack
 		tx.PutResource(&target)
-		tx.PutResource(&model.Resource{Definition: "d", Node: "i", UUID: "ri", Stack: stack, Diskless: model.NVMeInitiator,
-			Volumes: []model.Volume{{Number: 0, UUID: "vi"}}})
+		tx.PutResource(&model.Resource{
+			Definition: "d",
+			Node:       "i",
+			UUID:       "ri",
+			Stack:      stack,
+			Diskless:   model.NVMeInitiator,
+			Volumes:    []model.Volume{{Number: 0, UUID: "vi"}},
+		})
 	})
 }
 
@@ -48,12 +54,18 @@ func TestTargetIsDeletedLast(t *testing.T) {
 		t.Error("the initiator is not instructed to delete")
 	}
 	w = applyChange(t, w, func(tx *model.Tx) {
-		tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "i", Fingerprint: initiatorInstruction.Fingerprint, Progress: model.ProgressDeleted})
+		tx.SetResourceStatus(&model.ResourceStatus{
+			Definition:  "d",
+			Node:        "i",
+			Fingerprint: initiatorInstruction.Fingerprint,
+			Progress:    model.ProgressDeleted,
+		})
 	})
 	if _, ok := w.Resources.Get("d", "i"); ok {
 		t.Fatal("the initiator is still there")
 	}
-	if last := desired.Resource(w, replicaOf(t, w)); !last.Delete || !last.Volumes[0].Delete || last.Fingerprint == instruction.Fingerprint {
+	if last := desired.Resource(w, replicaOf(t, w)); !last.Delete || !last.Volumes[0].Delete ||
+		last.Fingerprint == instruction.Fingerprint {
 		t.Errorf("without an initiator, the target's instruction is %+v", last)
 	}
 }
@@ -74,7 +86,11 @@ func TestDataStaysOnTheTarget(t *testing.T) {
 		w := applyChange(t, overNVMe(t), func(tx *model.Tx) {
 			next := *mustReplica(t, tx.World, "i")
 			if c.parts {
-				next.Volumes = []model.Volume{{Number: 0, UUID: "vi", Parts: []model.VolumePart{{Suffix: ".cache", Pool: "fast"}}}}
+				next.Volumes = []model.Volume{{
+					Number: 0,
+					UUID:   "vi",
+					Parts:  []model.VolumePart{{Suffix: ".cache", Pool: "fast"}},
+				}}
 			}
 			if c.initiator {
 				next.Deleting = &now

@@ -21,7 +21,10 @@ func TestToggleWaitsForConnectedOfflineNode(t *testing.T) {
 			old, _ := tx.ResourceStatus.Get("d", "n0")
 			st := *old
 			st.Fingerprint = desired.Resource(tx.World, c.replica("n0")).Fingerprint
-			st.DRBD = &link.DRBDReport{Links: []link.DRBDLink{{Peer: "n1", State: "Connected"}, {Peer: "n2", State: state}}}
+			st.DRBD = &link.DRBDReport{Links: []link.DRBDLink{{
+				Peer:  "n1",
+				State: "Connected",
+			}, {Peer: "n2", State: state}}}
 			tx.SetResourceStatus(&st)
 			return nil
 		})

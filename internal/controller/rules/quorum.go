@@ -28,7 +28,7 @@ func reconcileQuorum(tx *model.Tx, d *model.Definition) {
 func isAddingThirdDisk(tx *model.Tx, d *model.Definition) bool {
 	disks, adding := 0, false
 	for _, r := range replicas(tx, d.Name) {
-		if isPendingDiskful(r) || replica.IsAddingDisk(r) && r.Deleting == nil {
+		if isPendingDiskful(r) || (replica.IsAddingDisk(r) && r.Deleting == nil) {
 			adding = true
 		} else if replica.HasActiveDisk(r) {
 			disks++

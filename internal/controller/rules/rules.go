@@ -57,7 +57,9 @@ func workflowRules() []engine.Rule {
 }
 
 // forEach returns a rule that calls apply for each definition that selector returns.
-func forEach(name string, selector func(*model.Tx) []*model.Definition, apply func(*model.Tx, *model.Definition)) engine.Rule {
+func forEach(
+	name string, selector func(*model.Tx) []*model.Definition, apply func(*model.Tx, *model.Definition),
+) engine.Rule {
 	return engine.Rule{Name: name, Apply: func(tx *model.Tx) {
 		for _, d := range selector(tx) {
 			apply(tx, d)
@@ -91,7 +93,9 @@ func recordCreation(tx *model.Tx, d *model.Definition) {
 
 // isCreationUnrecorded reports whether any part of a replica's creation has yet to be recorded.
 func isCreationUnrecorded(r *model.Resource) bool {
-	return r.Created == nil || slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created || v.TakeOver })
+	return r.Created == nil || slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
+		return !v.Created || v.TakeOver
+	})
 }
 
 func recordReady(tx *model.Tx, r *model.Resource, st *model.ResourceStatus) {
@@ -189,14 +193,18 @@ func reapVolume(tx *model.Tx, definition string, number int) {
 	}
 	for _, r := range rs {
 		next := *r
-		next.Volumes = slices.DeleteFunc(slices.Clone(r.Volumes), func(v model.Volume) bool { return v.Number == number })
+		next.Volumes = slices.DeleteFunc(slices.Clone(r.Volumes), func(v model.Volume) bool {
+			return v.Number == number
+		})
 		if len(next.Volumes) != len(r.Volumes) {
 			tx.PutResource(&next)
 		}
 	}
 	d, _ := tx.Definitions.Get(definition)
 	next := *d
-	next.Volumes = slices.DeleteFunc(slices.Clone(d.Volumes), func(v model.VolumeDefinition) bool { return v.Number == number })
+	next.Volumes = slices.DeleteFunc(slices.Clone(d.Volumes), func(v model.VolumeDefinition) bool {
+		return v.Number == number
+	})
 	tx.PutDefinition(&next)
 }
 

@@ -17,11 +17,16 @@ func skipFailedDisks(tx *model.Tx, d *model.Definition) {
 		candidate := usesDisk(r) && r.Props[replica.KeySkipDisk] == ""
 		if candidate && (isNewlyFailed(tx, r) || isStillFailed(tx, r)) {
 			replica.SetProp(tx, r, replica.KeySkipDisk, "True")
-			tx.Note(v1.ApiCallRc{RetCode: v1.InfoPropSet | v1.MaskResource | v1.MaskModify,
-				Message:    "Property '" + replica.KeySkipDisk + "' of resource '" + d.Name + "' on node '" + r.Node + "' was set to True.",
-				Cause:      "its disk has failed; the node accesses the data over the network until the property is deleted",
-				Correction: "Replace or repair the disk. Once 'resource list' shows the disk as Diskless, delete the property.",
-				ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": r.Node}})
+			tx.Note(v1.ApiCallRc{
+				RetCode: v1.InfoPropSet | v1.MaskResource | v1.MaskModify,
+				Message: "Property '" + replica.KeySkipDisk + "' of resource '" + d.Name + "' on node '" + r.Node +
+					"' was set to True.",
+				Cause: "its disk has failed; the node accesses the data over the network until the " +
+					"property is deleted",
+				Correction: "Replace or repair the disk. Once 'resource list' shows the disk as Diskless, " +
+					"delete the property.",
+				ObjRefs: map[string]string{"RscDfn": d.Name, "Node": r.Node},
+			})
 		}
 	}
 }
@@ -46,7 +51,8 @@ func isNewlyFailed(tx *model.Tx, r *model.Resource) bool {
 		return false
 	}
 	for _, v := range st.Volumes {
-		if previous, _ := before.Volume(v.Number); v.DiskState == drbd.DiskFailed && previous.DiskState != drbd.DiskFailed {
+		if previous, _ := before.Volume(v.Number); v.DiskState == drbd.DiskFailed &&
+			previous.DiskState != drbd.DiskFailed {
 			return true
 		}
 	}
@@ -66,5 +72,7 @@ func isStillFailed(tx *model.Tx, r *model.Resource) bool {
 		return false
 	}
 	st, ok := tx.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState == drbd.DiskFailed })
+	return ok && slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+		return v.DiskState == drbd.DiskFailed
+	})
 }

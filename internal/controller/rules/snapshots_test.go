@@ -28,7 +28,11 @@ func (w splitCluster) chooseSurvivor(withoutSnapshot bool) error {
 	w.now = w.now.Add(time.Minute)
 	return w.try(func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("d")
-		_, err := repair.Apply(tx, d, v1.Diagnosis{Choices: []v1.DoctorChoice{{Survivor: "n0", SameData: []string{"n2"}, Victims: []string{"n1"}}}},
+		_, err := repair.Apply(tx, d, v1.Diagnosis{Choices: []v1.DoctorChoice{{
+			Survivor: "n0",
+			SameData: []string{"n2"},
+			Victims:  []string{"n1"},
+		}}},
 			v1.DoctorRequest{Survivor: "n0", WithoutSnapshot: withoutSnapshot})
 		return err
 	})
@@ -43,15 +47,40 @@ func (w splitCluster) snapshotInstructions() []link.Snapshot {
 // reportVictim makes n1 report on its instructions, with either all or none of its snapshots done.
 func (w splitCluster) reportVictim(created, inUse bool) {
 	instruction := desired.Resource(w.w, w.replica("n1"))
-	st := &model.ResourceStatus{Definition: "d", Node: "n1", Fingerprint: instruction.Fingerprint, Progress: model.ProgressReady, InUse: &inUse,
-		DRBD: &link.DRBDReport{Links: []link.DRBDLink{{Peer: "n0", State: "StandAlone"}, {Peer: "n2", State: "StandAlone"}}}}
+	st := &model.ResourceStatus{
+		Definition:  "d",
+		Node:        "n1",
+		Fingerprint: instruction.Fingerprint,
+		Progress:    model.ProgressReady,
+		InUse:       &inUse,
+		DRBD: &link.DRBDReport{Links: []link.DRBDLink{{
+			Peer:  "n0",
+			State: "StandAlone",
+		}, {Peer: "n2", State: "StandAlone"}}},
+	}
 	for _, v := range instruction.Volumes {
-		st.Volumes = append(st.Volumes, model.VolumeStatus{Number: v.Number, UsableKiB: v.SizeKiB, DiskState: "UpToDate", DRBD: &link.DRBDVolumeReport{MetaReady: true}})
+		st.Volumes = append(st.Volumes, model.VolumeStatus{
+			Number:    v.Number,
+			UsableKiB: v.SizeKiB,
+			DiskState: "UpToDate",
+			DRBD:      &link.DRBDVolumeReport{MetaReady: true},
+		})
 	}
 	snapshotInstruction, _ := desired.Snapshots(w.w, "d", "n1")
-	snaps := &model.SnapshotStatus{Definition: "d", Node: "n1", Fingerprint: snapshotInstruction.Fingerprint, Progress: model.ProgressReady}
+	snaps := &model.SnapshotStatus{
+		Definition:  "d",
+		Node:        "n1",
+		Fingerprint: snapshotInstruction.Fingerprint,
+		Progress:    model.ProgressReady,
+	}
 	for _, s := range snapshotInstruction.Snapshots {
-		snaps.Snapshots = append(snaps.Snapshots, link.SnapshotReport{Name: s.Name, UUID: s.UUID, Created: created && !s.Delete, Deleted: created && s.Delete, InUse: inUse})
+		snaps.Snapshots = append(snaps.Snapshots, link.SnapshotReport{
+			Name:    s.Name,
+			UUID:    s.UUID,
+			Created: created && !s.Delete,
+			Deleted: created && s.Delete,
+			InUse:   inUse,
+		})
 	}
 	w.do(func(tx *model.Tx) error { tx.SetResourceStatus(st); tx.SetSnapshotStatus(snaps); return nil })
 }
@@ -69,10 +98,12 @@ func TestSnapshotBeforeDiscard(t *testing.T) {
 	}
 	instructions := w.snapshotInstructions()
 	createsOne := len(instructions) == 1 && instructions[0].Create
-	if !createsOne || len(instructions[0].Volumes) != 1 || instructions[0].Volumes[0].Source != w.replica("n1").Volumes[0].UUID {
+	if !createsOne || len(instructions[0].Volumes) != 1 ||
+		instructions[0].Volumes[0].Source != w.replica("n1").Volumes[0].UUID {
 		t.Fatalf("the instruction for n1 is %+v", instructions)
 	}
-	if r := w.replica("n1"); r.DRBD.PendingDiscard == nil || len(r.DRBD.Discard) > 0 || len(desired.Resource(w.w, r).DRBD.Discard) > 0 {
+	if r := w.replica("n1"); r.DRBD.PendingDiscard == nil || len(r.DRBD.Discard) > 0 ||
+		len(desired.Resource(w.w, r).DRBD.Discard) > 0 {
 		t.Fatalf("n1 may discard immediately: %+v", r.DRBD)
 	}
 	w.reportVictim(false, false)
@@ -81,7 +112,8 @@ func TestSnapshotBeforeDiscard(t *testing.T) {
 	}
 	w.reportVictim(true, false)
 	r := w.replica("n1")
-	if r.DRBD.PendingDiscard != nil || !slices.Equal(r.DRBD.Discard, []string{"n0", "n2"}) || r.DRBD.RepairRequested == nil {
+	if r.DRBD.PendingDiscard != nil || !slices.Equal(r.DRBD.Discard, []string{"n0", "n2"}) ||
+		r.DRBD.RepairRequested == nil {
 		t.Errorf("n1 has %+v", r.DRBD)
 	}
 	for _, n := range []string{"n0", "n2"} {
@@ -152,7 +184,8 @@ func TestOldReportDoesNotConfirmSnapshot(t *testing.T) {
 		tx.SetResourceStatus(&next)
 		return nil
 	})
-	if r := w.replica("n1"); r.DRBD.PendingDiscard == nil || r.DRBD.PendingDiscard.Snapshot == first.Name || len(r.DRBD.Discard) > 0 {
+	if r := w.replica("n1"); r.DRBD.PendingDiscard == nil || r.DRBD.PendingDiscard.Snapshot == first.Name ||
+		len(r.DRBD.Discard) > 0 {
 		t.Errorf("n1 has %+v", r.DRBD)
 	}
 }
@@ -179,8 +212,13 @@ func TestSnapshotRemovedAfterDeletionReport(t *testing.T) {
 		t.Fatalf("the snapshot was removed before its node reported the deletion: %+v", in)
 	}
 	w.do(func(tx *model.Tx) error {
-		tx.SetSnapshotStatus(&model.SnapshotStatus{Definition: "d", Node: "n1", Fingerprint: in.Fingerprint, Progress: model.ProgressReady,
-			Snapshots: []link.SnapshotReport{{Name: in.Snapshots[0].Name, UUID: in.Snapshots[0].UUID, Deleted: true}}})
+		tx.SetSnapshotStatus(&model.SnapshotStatus{
+			Definition:  "d",
+			Node:        "n1",
+			Fingerprint: in.Fingerprint,
+			Progress:    model.ProgressReady,
+			Snapshots:   []link.SnapshotReport{{Name: in.Snapshots[0].Name, UUID: in.Snapshots[0].UUID, Deleted: true}},
+		})
 		return nil
 	})
 	if _, hasInstruction := desired.Snapshots(w.w, "d", "n1"); hasInstruction || len(w.snapshots()) > 0 {

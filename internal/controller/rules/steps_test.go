@@ -51,8 +51,18 @@ func TestSkippedDiskKeepsCreateGrant(t *testing.T) {
 	instruction := desired.Resource(c.w, c.replica("n1"))
 	ready := func(meta bool) {
 		c.do(func(tx *model.Tx) error {
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n1", Fingerprint: instruction.Fingerprint, Progress: model.ProgressReady,
-				DRBD: &link.DRBDReport{}, Volumes: []model.VolumeStatus{{UsableKiB: 1024, DiskState: "Diskless", DRBD: &link.DRBDVolumeReport{MetaReady: meta}}}})
+			tx.SetResourceStatus(&model.ResourceStatus{
+				Definition:  "d",
+				Node:        "n1",
+				Fingerprint: instruction.Fingerprint,
+				Progress:    model.ProgressReady,
+				DRBD:        &link.DRBDReport{},
+				Volumes: []model.VolumeStatus{{
+					UsableKiB: 1024,
+					DiskState: "Diskless",
+					DRBD:      &link.DRBDVolumeReport{MetaReady: meta},
+				}},
+			})
 			return nil
 		})
 	}
@@ -68,7 +78,8 @@ func TestSkippedDiskKeepsCreateGrant(t *testing.T) {
 
 // The last report may arrive before its node counts as online. The resize must continue anyway.
 func TestResizeContinuesAfterReconnect(t *testing.T) {
-	large := desired.BackingKiB(model.VolumeDefinition{Number: 0}, &model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
+	large := desired.BackingKiB(model.VolumeDefinition{Number: 0},
+		&model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}}, newKiB)
 	w := replicatedPair(t)
 	online := func(state model.ConnState) {
 		w = applyChange(t, w, func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "b", State: state}) })
@@ -138,7 +149,12 @@ func TestNoDiskWhileLastReplicaIsDeleted(t *testing.T) {
 		return err
 	}
 	toggled := func(tx *model.Tx) error {
-		if _, err := replica.Add(tx, replica.Spec{Definition: "d", Node: "n1", Stack: stack(), Diskless: model.DRBDDiskless}); err != nil {
+		if _, err := replica.Add(tx, replica.Spec{
+			Definition: "d",
+			Node:       "n1",
+			Stack:      stack(),
+			Diskless:   model.DRBDDiskless,
+		}); err != nil {
 			return err
 		}
 		d, _ := tx.Definitions.Get("d")
@@ -160,7 +176,8 @@ func TestNoDiskWhileLastReplicaIsDeleted(t *testing.T) {
 			c.delete("n0")
 			f, ok := apierror.As(add(c.begin()))
 			inUse := ok && f.Code == v1.FailInUse
-			if !inUse || !strings.Contains(f.Cause, "is being deleted") || !strings.Contains(f.Correction, "resource create n0 d") {
+			if !inUse || !strings.Contains(f.Cause, "is being deleted") ||
+				!strings.Contains(f.Correction, "resource create n0 d") {
 				t.Errorf("want a rejection because there is no sync source, got %v", f)
 			}
 			c.report("n0", "UpToDate")
@@ -184,14 +201,18 @@ func TestAddedVolumeHasOneWinner(t *testing.T) {
 			return nil
 		})
 	}
-	setInactive := func(inactive bool) func(*model.Resource) { return func(r *model.Resource) { r.Inactive = inactive } }
+	setInactive := func(inactive bool) func(*model.Resource) {
+		return func(r *model.Resource) { r.Inactive = inactive }
+	}
 	for name, w := range map[string]struct {
 		disks         []string
 		before, after func(c *cluster, node string)
 	}{
 		"inactive": {[]string{"n0", "n1"}, func(c *cluster, n string) { change(c, n, setInactive(true)) },
 			func(c *cluster, n string) { change(c, n, setInactive(false)) }},
-		"being deleted": {[]string{"n0"}, func(c *cluster, n string) { c.delete(n) }, func(c *cluster, n string) { c.add(n, model.Diskful) }},
+		"being deleted": {[]string{"n0"}, func(c *cluster, n string) {
+			c.delete(n)
+		}, func(c *cluster, n string) { c.add(n, model.Diskful) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 3, 2)
@@ -247,8 +268,16 @@ func TestDataWithoutWinner(t *testing.T) {
 
 // A disk that is added to a diskless replica is encrypted like the other disks.
 func TestDiskOfEncryptedReplicaGetsKey(t *testing.T) {
-	r := &model.Resource{Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}, Diskless: model.DRBDDiskless}
-	for toggle, want := range map[model.Toggle]bool{model.ToggleNone: false, model.ToggleAddRequested: true, model.ToggleAdding: true, model.ToggleRemoving: false} {
+	r := &model.Resource{
+		Stack:    []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage},
+		Diskless: model.DRBDDiskless,
+	}
+	for toggle, want := range map[model.Toggle]bool{
+		model.ToggleNone:         false,
+		model.ToggleAddRequested: true,
+		model.ToggleAdding:       true,
+		model.ToggleRemoving:     false,
+	} {
 		r.Toggle = toggle
 		if got := volumekey.IsEncrypted(r); got != want {
 			t.Errorf("phase %q: IsEncrypted = %v, want %v", toggle, got, want)

@@ -115,13 +115,15 @@ func applyDecision(tx *model.Tx, d *model.Definition, decision drbd.TiebreakerDe
 	case drbd.TiebreakerPromote:
 		next.Diskless = model.DRBDDiskless
 		tx.PutResource(&next)
-		addNote(tx, v1.InfoTieBreakerTakeover, d.Name, decision.Node, decision.Reason, "The tiebreaker on node '"+decision.Node+"' became an ordinary diskless replica.")
+		addNote(tx, v1.InfoTieBreakerTakeover, d.Name, decision.Node, decision.Reason,
+			"The tiebreaker on node '"+decision.Node+"' became an ordinary diskless replica.")
 	case drbd.TiebreakerDelete:
 		replica.Delete(tx, r)
 		if deleted, ok := tx.Resources.Get(d.Name, r.Node); ok && deleted.DRBD != nil {
 			setDeletionDeferred(tx, deleted, mustDeferDeletion(tx, d, deleted))
 		}
-		addNote(tx, v1.InfoTieBreakerDeleting, d.Name, decision.Node, decision.Reason, "The tiebreaker of resource '"+d.Name+"' on node '"+decision.Node+"' is being deleted.")
+		addNote(tx, v1.InfoTieBreakerDeleting, d.Name, decision.Node, decision.Reason,
+			"The tiebreaker of resource '"+d.Name+"' on node '"+decision.Node+"' is being deleted.")
 	case drbd.TiebreakerTakeOver:
 		return convertToTiebreaker(tx, d, r, decision)
 	default:
@@ -141,7 +143,8 @@ func convertToTiebreaker(tx *model.Tx, d *model.Definition, r *model.Resource, d
 	} else if _, err := replica.StartRemoveDisk(tx, &next, model.Tiebreaker); err != nil {
 		return false // without another disk there is no tie to break, so the deletion proceeds
 	}
-	addNote(tx, v1.InfoTieBreakerTakeover, d.Name, r.Node, decision.Reason, "The replica of resource '"+d.Name+"' on node '"+r.Node+"' becomes the tiebreaker.")
+	addNote(tx, v1.InfoTieBreakerTakeover, d.Name, r.Node, decision.Reason,
+		"The replica of resource '"+d.Name+"' on node '"+r.Node+"' becomes the tiebreaker.")
 	return true
 }
 
@@ -155,7 +158,9 @@ func needsTiebreakerAfterMigration(tx *model.Tx, d *model.Definition) bool {
 		}
 	}
 	in := replica.QuorumInput(tx.World, d)
-	in.Members = slices.DeleteFunc(excludeEarlierDeletions(tx, d, in.Members), func(m drbd.Member) bool { return leaving[model.Key(m.Node)] })
+	in.Members = slices.DeleteFunc(excludeEarlierDeletions(tx, d, in.Members), func(m drbd.Member) bool {
+		return leaving[model.Key(m.Node)]
+	})
 	countJoiningAsActive(tx.World, d, in.Members)
 	return drbd.Tiebreaker(in).Action == drbd.TiebreakerCreate
 }
@@ -167,24 +172,38 @@ func createTiebreaker(tx *model.Tx, d *model.Definition, reason string) bool {
 		if !needsTiebreakerAfterMigration(tx, d) {
 			return false
 		}
-		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
-			Message:    "No tiebreaker was created for resource '" + d.Name + "'.",
-			Cause:      "there is no other node that is online, supports DRBD and is an autoplace target",
-			Details:    reason,
-			Correction: "Add a node with a satellite and DRBD; it is then used automatically. Without a third vote, the loss of one node costs quorum or risks a split brain.",
-			ObjRefs:    map[string]string{"RscDfn": d.Name}})
+		tx.Note(v1.ApiCallRc{
+			RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
+			Message: "No tiebreaker was created for resource '" + d.Name + "'.",
+			Cause:   "there is no other node that is online, supports DRBD and is an autoplace target",
+			Details: reason,
+			Correction: "Add a node with a satellite and DRBD; it is then used automatically. Without a third vote, " +
+				"the loss of one node costs quorum or risks a split brain.",
+			ObjRefs: map[string]string{"RscDfn": d.Name},
+		})
 		return false
 	}
-	if _, err := replica.Add(tx, replica.Spec{Definition: d.Name, Node: c.Node, Pool: c.Pool, Stack: stack, Diskless: model.Tiebreaker}); err != nil {
+	if _, err := replica.Add(tx, replica.Spec{
+		Definition: d.Name,
+		Node:       c.Node,
+		Pool:       c.Pool,
+		Stack:      stack,
+		Diskless:   model.Tiebreaker,
+	}); err != nil {
 		// Do not reject the change just because its tiebreaker cannot be created, for example because the
 		// node has no free port.
-		tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
-			Message: "No tiebreaker was created for resource '" + d.Name + "' on node '" + c.Node + "'.", Cause: err.Error(), Details: reason,
+		tx.Note(v1.ApiCallRc{
+			RetCode:    v1.WarnNotEnoughNodesForTieBreaker | v1.MaskResource | v1.MaskCreate,
+			Message:    "No tiebreaker was created for resource '" + d.Name + "' on node '" + c.Node + "'.",
+			Cause:      err.Error(),
+			Details:    reason,
 			Correction: "Fix the cause. The creation is retried automatically.",
-			ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": c.Node}})
+			ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": c.Node},
+		})
 		return false
 	}
-	addNote(tx, v1.InfoTieBreakerCreated, d.Name, c.Node, reason, "A tiebreaker of resource '"+d.Name+"' was created on node '"+c.Node+"'.")
+	addNote(tx, v1.InfoTieBreakerCreated, d.Name, c.Node, reason,
+		"A tiebreaker of resource '"+d.Name+"' was created on node '"+c.Node+"'.")
 	return true
 }
 

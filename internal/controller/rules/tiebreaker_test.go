@@ -37,7 +37,13 @@ func TestTiebreakerForRemainingReplicas(t *testing.T) {
 	kept := func(kept bool) {
 		instruction := desired.Resource(c.w, c.replica("n2"))
 		c.do(func(tx *model.Tx) error {
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n2", Fingerprint: instruction.Fingerprint, Progress: model.ProgressWorking, DRBD: &link.DRBDReport{DiskKept: kept}})
+			tx.SetResourceStatus(&model.ResourceStatus{
+				Definition:  "d",
+				Node:        "n2",
+				Fingerprint: instruction.Fingerprint,
+				Progress:    model.ProgressWorking,
+				DRBD:        &link.DRBDReport{DiskKept: kept},
+			})
 			return nil
 		})
 	}

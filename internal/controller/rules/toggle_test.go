@@ -314,8 +314,13 @@ func TestMigrateWithoutVolumes(t *testing.T) {
 		return nil
 	})
 	for _, n := range []string{"n0", "n1", "n2"} {
-		deleted := &model.ResourceStatus{Definition: "d", Node: n, Fingerprint: desired.Resource(c.w, c.replica(n)).Fingerprint,
-			Progress: model.ProgressReady, Volumes: []model.VolumeStatus{{Deleted: true}}}
+		deleted := &model.ResourceStatus{
+			Definition:  "d",
+			Node:        n,
+			Fingerprint: desired.Resource(c.w, c.replica(n)).Fingerprint,
+			Progress:    model.ProgressReady,
+			Volumes:     []model.VolumeStatus{{Deleted: true}},
+		}
 		c.do(func(tx *model.Tx) error { tx.SetResourceStatus(deleted); return nil })
 	}
 	c.settle()
@@ -433,13 +438,19 @@ func TestRetainedDiskDoesNotBlockNewDisk(t *testing.T) {
 	c.must(c.addDisk("n2", ""))
 	waiting := func(kept bool) {
 		c.do(func(tx *model.Tx) error {
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: "d", Node: "n0", Progress: model.ProgressWorking,
-				Fingerprint: desired.Resource(tx.World, c.replica("n0")).Fingerprint, DRBD: &link.DRBDReport{DiskKept: kept}})
+			tx.SetResourceStatus(&model.ResourceStatus{
+				Definition:  "d",
+				Node:        "n0",
+				Progress:    model.ProgressWorking,
+				Fingerprint: desired.Resource(tx.World, c.replica("n0")).Fingerprint,
+				DRBD:        &link.DRBDReport{DiskKept: kept},
+			})
 			return nil
 		})
 	}
 	waiting(false)
-	if got := c.replica("n2").Toggle; c.replica("n0").Toggle != model.ToggleRemoving || got != model.ToggleAddRequested {
+	if got := c.replica("n2").Toggle; c.replica("n0").Toggle != model.ToggleRemoving ||
+		got != model.ToggleAddRequested {
 		t.Fatalf("n0 is %q, n2 is %q", c.replica("n0").Toggle, got)
 	}
 	if waiting(true); c.replica("n2").Toggle != model.ToggleAdding {

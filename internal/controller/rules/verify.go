@@ -51,7 +51,9 @@ func verifyAlg(w *model.World, d *model.Definition) (string, bool) {
 	}
 	for alg := range strings.SplitSeq(w.Props()[keyVerifyAllowed]+";"+w.Props()[keyVerifyUser], ";") {
 		alg = strings.TrimSpace(alg)
-		everywhere := alg != "" && !slices.ContainsFunc(kernels, func(k []string) bool { return !slices.Contains(k, alg) })
+		everywhere := alg != "" && !slices.ContainsFunc(kernels, func(k []string) bool {
+			return !slices.Contains(k, alg)
+		})
 		if everywhere {
 			return alg, true
 		}

@@ -35,7 +35,13 @@ func newCluster(t testing.TB, nodes, want int) *cluster {
 		tx.SetController(&model.Controller{Props: map[string]string{"DrbdOptions/AutoEvictAllowEviction": "True"}})
 		count := v1.FlexInt(want)
 		tx.PutGroup(&model.Group{Name: "g", Filter: v1.AutoSelectFilter{PlaceCount: &count}})
-		tx.PutDefinition(&model.Definition{Name: "d", UUID: "d", Group: "g", Stack: stack(), Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 1024, Minor: 1000}}})
+		tx.PutDefinition(&model.Definition{
+			Name:    "d",
+			UUID:    "d",
+			Group:   "g",
+			Stack:   stack(),
+			Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 1024, Minor: 1000}},
+		})
 		for i := range nodes {
 			c.addNode(tx, fmt.Sprintf("n%d", i))
 		}
@@ -57,8 +63,11 @@ func setOnline(tx *model.Tx, name string, online bool) {
 	st := &model.NodeStatus{Node: name, State: model.ConnOffline, Since: tx.Now}
 	if online {
 		st.State = model.ConnOnline
-		st.Host = &model.HostInfo{Layers: stack(), LayerSet: map[v1.LayerType]bool{v1.LayerTypeDrbd: true, v1.LayerTypeStorage: true},
-			ProviderSet: map[v1.ProviderKind]bool{v1.ProviderKindLvmThin: true}}
+		st.Host = &model.HostInfo{
+			Layers:      stack(),
+			LayerSet:    map[v1.LayerType]bool{v1.LayerTypeDrbd: true, v1.LayerTypeStorage: true},
+			ProviderSet: map[v1.ProviderKind]bool{v1.ProviderKindLvmThin: true},
+		}
 	}
 	tx.SetNodeStatus(st)
 }
@@ -120,7 +129,12 @@ func (c *cluster) addDisks(nodes ...string) {
 	c.t.Helper()
 	c.do(func(tx *model.Tx) error {
 		for _, n := range nodes {
-			if _, err := replica.Add(tx, replica.Spec{Definition: "d", Node: n, Stack: stack(), Pool: "pool"}); err != nil {
+			if _, err := replica.Add(tx, replica.Spec{
+				Definition: "d",
+				Node:       n,
+				Stack:      stack(),
+				Pool:       "pool",
+			}); err != nil {
 				return err
 			}
 		}
@@ -180,7 +194,14 @@ func (c *cluster) report(node, disk string) {
 	}
 	instruction := desired.Resource(c.w, r)
 	no := false
-	st := &model.ResourceStatus{Definition: "d", Node: node, Fingerprint: instruction.Fingerprint, Progress: model.ProgressReady, InUse: &no, DRBD: &link.DRBDReport{}}
+	st := &model.ResourceStatus{
+		Definition:  "d",
+		Node:        node,
+		Fingerprint: instruction.Fingerprint,
+		Progress:    model.ProgressReady,
+		InUse:       &no,
+		DRBD:        &link.DRBDReport{},
+	}
 	if instruction.DRBD != nil {
 		st.DRBD.Forgotten = instruction.DRBD.Forget
 	}
@@ -194,7 +215,12 @@ func (c *cluster) report(node, disk string) {
 		st.DRBD = nil
 	}
 	for _, v := range instruction.Volumes {
-		vs := model.VolumeStatus{Number: v.Number, UsableKiB: v.SizeKiB, DiskState: disk, DRBD: &link.DRBDVolumeReport{MetaReady: true}}
+		vs := model.VolumeStatus{
+			Number:    v.Number,
+			UsableKiB: v.SizeKiB,
+			DiskState: disk,
+			DRBD:      &link.DRBDVolumeReport{MetaReady: true},
+		}
 		if instruction.Diskless {
 			vs.DiskState = "Diskless"
 			vs.Dropped = v.Drop

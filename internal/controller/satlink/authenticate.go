@@ -32,7 +32,9 @@ func refuse(state model.ConnState, f *apierror.Error) error {
 // authenticate verifies the identity of the satellite at the other end of c. It claims a satellite without a
 // cluster, and renews a certificate that is due. Both require a new connection, for which the caller sets
 // retried. The key of the first satellite that connects as a node is pinned to that node.
-func (d *Dialer) authenticate(ctx context.Context, n *model.Node, address string, c *tls.Conn, retried bool) (usable bool, err error) {
+func (d *Dialer) authenticate(
+	ctx context.Context, n *model.Node, address string, c *tls.Conn, retried bool,
+) (usable bool, err error) {
 	a, _, err := d.identity()
 	if err != nil {
 		return false, err
@@ -50,8 +52,10 @@ func (d *Dialer) authenticate(ctx context.Context, n *model.Node, address string
 	}
 	switch {
 	case m.Affiliation == pki.Foreign:
-		return false, refuse(model.ConnOtherController, wrongSatellite("it belongs to another cluster (%s), not to this cluster (%s)", m.Cluster, a.Cluster()).
-			Fix("To move it to this cluster, delete the node in the other cluster and run 'holdfast-satellite leave' on it."))
+		return false, refuse(model.ConnOtherController,
+			wrongSatellite("it belongs to another cluster (%s), not to this cluster (%s)", m.Cluster, a.Cluster()).
+				Fix("To move it to this cluster, delete the node in the other cluster and run 'holdfast-satellite "+
+					"leave' on it."))
 	case m.Affiliation == pki.Unclaimed && retried:
 		return false, errors.New("the satellite has joined the cluster, but does not present the cluster's certificate")
 	case m.Affiliation == pki.Unclaimed:
@@ -78,13 +82,18 @@ func checkPinnedKey(w *model.World, n *model.Node, m pki.SatelliteInfo, address 
 		return nil
 	}
 	if n.Identity != "" {
-		return refuse(model.ConnAuthError, wrongSatellite("the satellite at %s has a different identity (%s) than the node (%s)", address, m.Identity, n.Identity).
-			Fix("Correct the node's address. If the host was replaced or reinstalled, run 'node adopt --force %s'.", n.Name))
+		return refuse(model.ConnAuthError,
+			wrongSatellite("the satellite at %s has a different identity (%s) than the node (%s)",
+				address, m.Identity, n.Identity).
+				Fix("Correct the node's address. If the host was replaced or reinstalled, run 'node adopt --force %s'.",
+					n.Name))
 	}
 	for other := range w.Nodes.All {
 		if other.Identity == m.Identity && other.Name != n.Name {
-			return refuse(model.ConnAuthError, wrongSatellite("the satellite at %s is already registered as node '%s'", address, other.Name).
-				Fix("Delete node '%s'. If its host was cloned from the other host, remove identity.pem and cluster.json from the clone's state directory and restart its satellite.", n.Name))
+			return refuse(model.ConnAuthError, wrongSatellite("the satellite at %s is already registered as node '%s'",
+				address, other.Name).
+				Fix("Delete node '%s'. If its host was cloned from the other host, remove identity.pem and "+
+					"cluster.json from the clone's state directory and restart its satellite.", n.Name))
 		}
 	}
 	return nil
@@ -133,7 +142,8 @@ func (d *Dialer) claim(ctx context.Context, n *model.Node, a pki.Authority, m pk
 	if err != nil {
 		return fmt.Errorf("cannot encode the claim: %w", err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://satellite"+wire.PathClaim, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://satellite"+wire.PathClaim,
+		bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("cannot create the claim request: %w", err)
 	}
@@ -151,6 +161,7 @@ func (d *Dialer) claim(ctx context.Context, n *model.Node, a pki.Authority, m pk
 	if resp.StatusCode != http.StatusOK {
 		return decodeError(resp, "the host")
 	}
-	d.Log.Info("issued a cluster certificate to the satellite", "node", n.Name, "identity", m.Identity, "cluster", a.Cluster())
+	d.Log.Info("issued a cluster certificate to the satellite", "node", n.Name, "identity", m.Identity, "cluster",
+		a.Cluster())
 	return nil
 }

@@ -21,7 +21,8 @@ import (
 const handshakeTimeout = 10 * time.Second
 
 // plaintextWarning is shown for a node whose satellite does not use TLS.
-const plaintextWarning = "The connection to the satellite is not encrypted: anyone who can reach its port controls the node's disks. Upgrade the satellite, or remove netcom.plain from its configuration."
+const plaintextWarning = "The connection to the satellite is not encrypted: anyone who can reach its port controls " +
+	"the node's disks. Upgrade the satellite, or remove netcom.plain from its configuration."
 
 // Dialer connects to satellites over the network. It verifies that each satellite has the key that is pinned
 // for its node, and claims satellites that do not belong to a cluster yet.
@@ -56,7 +57,8 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 		return nil, errors.New("the node has no satellite connection; set one with 'node interface modify --active'")
 	}
 	if i.Encryption == "SSL" && d.UserTLS == nil {
-		return nil, errors.New("the node's connection is of type SSL, but this controller has no certificate for satellites")
+		return nil, errors.New("the node's connection is of type SSL, " +
+			"but this controller has no certificate for satellites")
 	}
 	address := net.JoinHostPort(i.Address, strconv.Itoa(i.Port))
 	var p *httpPeer
@@ -70,7 +72,9 @@ func (d *Dialer) Dial(n *model.Node) (link.Peer, error) {
 }
 
 // connect returns a connection to a satellite whose identity has been verified.
-func (d *Dialer) connect(ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer) (net.Conn, error) {
+func (d *Dialer) connect(
+	ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer,
+) (net.Conn, error) {
 	if p.plain.Load() {
 		return d.dialPlain(ctx, n, i, address, p)
 	}
@@ -103,7 +107,8 @@ func (d *Dialer) open(ctx context.Context, i model.NetInterface, address string)
 	cfg.ServerName = i.Address
 	outer := tls.Client(c, cfg)
 	if err := outer.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("TLS handshake with the satellite failed (interface of type SSL): %w", err), c.Close())
+		return nil, errors.Join(fmt.Errorf("TLS handshake with the satellite failed (interface of type SSL): %w",
+			err), c.Close())
 	}
 	return outer, nil
 }
@@ -119,7 +124,11 @@ func (d *Dialer) dialTLS(ctx context.Context, i model.NetInterface, address stri
 		return nil, err
 	}
 	// Host names and validity dates are irrelevant here, because authenticate compares the satellite's key.
-	t := tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, Certificates: []tls.Certificate{*own}})
+	t := tls.Client(c, &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		InsecureSkipVerify: true,
+		Certificates:       []tls.Certificate{*own},
+	})
 	if err := t.HandshakeContext(ctx); err != nil {
 		c.Close()
 		return nil, err
@@ -129,21 +138,26 @@ func (d *Dialer) dialTLS(ctx context.Context, i model.NetInterface, address stri
 
 // dialPlain connects without TLS, for satellites of the previous version and for those with netcom.plain. It
 // rejects a node that has used TLS before, because that would be a downgrade attack.
-func (d *Dialer) dialPlain(ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer) (net.Conn, error) {
+func (d *Dialer) dialPlain(
+	ctx context.Context, n *model.Node, i model.NetInterface, address string, p *httpPeer,
+) (net.Conn, error) {
 	now, err := d.currentNode(n)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case now.Identity != "":
-		return nil, refuse(model.ConnAuthError, wrongSatellite("the satellite at %s offers no TLS, but node %s has used TLS before", address, n.Name).
-			Fix("If TLS was disabled on purpose (netcom.plain), run 'node adopt --force %s'.", n.Name))
+		return nil, refuse(model.ConnAuthError,
+			wrongSatellite("the satellite at %s offers no TLS, but node %s has used TLS before", address, n.Name).
+				Fix("If TLS was disabled on purpose (netcom.plain), run 'node adopt --force %s'.", n.Name))
 	case d.JoinToken:
-		return nil, refuse(model.ConnAuthError, wrongSatellite("the satellite at %s offers no TLS, but this cluster requires join tokens", address).
-			Fix("Upgrade the satellite, or remove netcom.plain from its configuration."))
+		return nil, refuse(model.ConnAuthError,
+			wrongSatellite("the satellite at %s offers no TLS, but this cluster requires join tokens", address).
+				Fix("Upgrade the satellite, or remove netcom.plain from its configuration."))
 	}
 	if !p.plain.Swap(true) && !p.outer {
-		d.Log.Warn("satellite does not use TLS; anyone who can reach its port controls its disks", "node", n.Name, "op", address)
+		d.Log.Warn("satellite does not use TLS; anyone who can reach its port controls its disks", "node", n.Name,
+			"op", address)
 	}
 	return d.open(ctx, i, address)
 }
@@ -199,4 +213,5 @@ func (d *Dialer) identity() (pki.Authority, *tls.Certificate, error) {
 	return d.authority, d.cert, nil
 }
 
-var errNoAuthority = errors.New("the cluster's certificate authority is missing from the database, so no satellite would accept this controller; import the newest backup that contains it")
+var errNoAuthority = errors.New("the cluster's certificate authority is missing from the database, " +
+	"so no satellite would accept this controller; import the newest backup that contains it")

@@ -53,7 +53,12 @@ func (m *fakeSatellite) start(t *testing.T, plain bool) *fakeSatellite {
 	}
 	handler := ctrllink.Handler(m)
 	if !plain {
-		own, err := identity.Open(identity.Config{Dir: m.dir, ClaimTime: time.Hour, Log: slog.New(slog.DiscardHandler), Now: time.Now})
+		own, err := identity.Open(identity.Config{
+			Dir:       m.dir,
+			ClaimTime: time.Hour,
+			Log:       slog.New(slog.DiscardHandler),
+			Now:       time.Now,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,7 +121,12 @@ func (b fixture) setAddress(name string, m *fakeSatellite) {
 		if old, ok := tx.Nodes.Get(name); ok {
 			next = *old
 		}
-		next.Interfaces = []model.NetInterface{{Name: "default", Address: m.addr.Addr().String(), Port: int(m.addr.Port()), Encryption: "PLAIN"}}
+		next.Interfaces = []model.NetInterface{{
+			Name:       "default",
+			Address:    m.addr.Addr().String(),
+			Port:       int(m.addr.Port()),
+			Encryption: "PLAIN",
+		}}
 		if m.outer != nil {
 			next.Interfaces[0].Encryption = "SSL"
 		}
@@ -220,7 +230,10 @@ func TestUserTLS(t *testing.T) {
 	}
 	b := newFixture(t)
 	b.UserTLS = &tls.Config{InsecureSkipVerify: true}
-	m := &fakeSatellite{dir: t.TempDir(), outer: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}}
+	m := &fakeSatellite{
+		dir:   t.TempDir(),
+		outer: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}},
+	}
 	for _, previousVersion := range []bool{true, false} {
 		b.setAddress("bravo", m.start(t, previousVersion))
 		if w, err := b.hello("bravo"); err != nil || len(w.Warnings) != 0 {

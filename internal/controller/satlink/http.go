@@ -31,13 +31,18 @@ type httpPeer struct {
 
 func newPeer(address string, connect func(context.Context) (net.Conn, error)) *httpPeer {
 	// The connect function sets up TLS, so the HTTP client always uses the http scheme.
-	return &httpPeer{base: "http://" + address, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx) }}}}
+	return &httpPeer{
+		base: "http://" + address,
+		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx) }}},
+	}
 }
 
 // LocalPeer connects to a satellite on this host through a Unix socket that only this user can open.
 func LocalPeer(socket string) link.Peer {
-	return newPeer("localhost", func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "unix", socket) })
+	return newPeer("localhost", func(ctx context.Context) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
+	})
 }
 
 func (p *httpPeer) Close() { p.client.CloseIdleConnections() }

@@ -97,7 +97,7 @@ func (m *Manager) onChange(old, now *model.World, t model.Touched) {
 		s, ok := m.sessions[key]
 		n, exists := now.Nodes.Get(key)
 		shouldRun := exists && needsSession(n)
-		if ok != shouldRun || ok && s.needsReconnect(n) {
+		if ok != shouldRun || (ok && s.needsReconnect(n)) {
 			m.signal()
 		}
 		// A new replica or a report also touches the node, but its pools change only if the node object did.

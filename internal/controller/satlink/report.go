@@ -20,9 +20,24 @@ import (
 const KeyUname = "NodeUname"
 
 func hostInfo(w wire.Welcome) *model.HostInfo {
-	h := &model.HostInfo{Session: w.Session, Uname: w.Uname, OS: w.OS, Version: w.Program, Providers: w.Providers, Layers: w.Layers,
-		UnsupportedProviders: w.UnsupportedProviders, UnsupportedLayers: w.UnsupportedLayers, Warnings: w.Warnings, Crypto: w.Crypto, Versions: w.Versions, Plaintext: w.Plain, Leftovers: w.Running,
-		LayerSet: map[v1.LayerType]bool{}, ProviderSet: map[v1.ProviderKind]bool{}, UnsupportedReasons: map[string]string{}}
+	h := &model.HostInfo{
+		Session:              w.Session,
+		Uname:                w.Uname,
+		OS:                   w.OS,
+		Version:              w.Program,
+		Providers:            w.Providers,
+		Layers:               w.Layers,
+		UnsupportedProviders: w.UnsupportedProviders,
+		UnsupportedLayers:    w.UnsupportedLayers,
+		Warnings:             w.Warnings,
+		Crypto:               w.Crypto,
+		Versions:             w.Versions,
+		Plaintext:            w.Plain,
+		Leftovers:            w.Running,
+		LayerSet:             map[v1.LayerType]bool{},
+		ProviderSet:          map[v1.ProviderKind]bool{},
+		UnsupportedReasons:   map[string]string{},
+	}
 	for _, l := range w.Layers {
 		h.LayerSet[l] = true
 	}
@@ -48,7 +63,15 @@ func (s *session) setState(ctx context.Context, c connStatus, host *model.HostIn
 		if host != nil {
 			host = filterLeftovers(tx, n.Name, host)
 		}
-		next := model.NodeStatus{Node: n.Name, State: c.state, Reason: c.reason, Correction: c.fix, Since: tx.Now, Attempts: attempts, Host: host}
+		next := model.NodeStatus{
+			Node:       n.Name,
+			State:      c.state,
+			Reason:     c.reason,
+			Correction: c.fix,
+			Since:      tx.Now,
+			Attempts:   attempts,
+			Host:       host,
+		}
 		if old, ok := tx.NodeStatus.Get(n.Name); ok {
 			if old.State == c.state {
 				next.Since = old.Since
@@ -76,7 +99,9 @@ func filterLeftovers(tx *model.Tx, node string, host *model.HostInfo) *model.Hos
 		own[model.Key(r.Definition)] = true
 	}
 	next := *host
-	next.Leftovers = slices.DeleteFunc(slices.Clone(host.Leftovers), func(r wire.DRBDRunning) bool { return own[model.Key(r.Name)] })
+	next.Leftovers = slices.DeleteFunc(slices.Clone(host.Leftovers), func(r wire.DRBDRunning) bool {
+		return own[model.Key(r.Name)]
+	})
 	if text := render.Leftovers(next.Leftovers); text != "" {
 		next.Warnings = append(slices.Clone(host.Warnings), text)
 	}
@@ -102,7 +127,8 @@ func invalidateReports(tx *model.Tx, node string) {
 				next.Volumes[i].DiskState = "" // the disk may have been repaired
 			}
 		}
-		next.Progress, next.Activity, next.Problem, next.Since = model.ProgressWorking, "the satellite has restarted and is scanning its devices", nil, tx.Now
+		next.Progress, next.Activity, next.Problem, next.Since = model.ProgressWorking,
+			"the satellite has restarted and is scanning its devices", nil, tx.Now
 		tx.SetResourceStatus(&next)
 	}
 }
@@ -177,10 +203,21 @@ func applyPoolReport(tx *model.Tx, node string, p wire.PoolReport) {
 		next.Props[model.KeyPoolIdentity] = p.Identity
 		tx.PutPool(&next)
 	}
-	next := model.PoolStatus{Node: node, Pool: p.Name, Known: p.Problem == nil, FreeKiB: p.FreeKiB, TotalKiB: p.TotalKiB,
-		DataPercent: p.DataPercent, MetaPercent: p.MetaPercent, GranularityKiB: p.GranularityKiB,
-		MinIOSizeBytes: p.MinIOSizeBytes, FullCopyReason: p.FullCopyReason, Leftovers: p.Leftovers, Problem: p.Problem,
-		Degraded: p.Degraded}
+	next := model.PoolStatus{
+		Node:           node,
+		Pool:           p.Name,
+		Known:          p.Problem == nil,
+		FreeKiB:        p.FreeKiB,
+		TotalKiB:       p.TotalKiB,
+		DataPercent:    p.DataPercent,
+		MetaPercent:    p.MetaPercent,
+		GranularityKiB: p.GranularityKiB,
+		MinIOSizeBytes: p.MinIOSizeBytes,
+		FullCopyReason: p.FullCopyReason,
+		Leftovers:      p.Leftovers,
+		Problem:        p.Problem,
+		Degraded:       p.Degraded,
+	}
 	if old, ok := tx.PoolStatus.Get(node, p.Name); !ok || !reflect.DeepEqual(*old, next) {
 		tx.SetPoolStatus(&next)
 	}
@@ -198,11 +235,30 @@ func applyResourceReport(tx *model.Tx, node string, r wire.ResourceReport) {
 	if _, ok := tx.Resources.Get(r.Name, node); !ok {
 		return
 	}
-	next := model.ResourceStatus{Definition: r.Name, Node: node, Fingerprint: r.Fingerprint,
-		Progress: model.Progress(r.Progress), Activity: r.Activity, Problem: r.Problem, InUse: r.InUse, DRBD: r.DRBD, Since: tx.Now}
+	next := model.ResourceStatus{
+		Definition:  r.Name,
+		Node:        node,
+		Fingerprint: r.Fingerprint,
+		Progress:    model.Progress(r.Progress),
+		Activity:    r.Activity,
+		Problem:     r.Problem,
+		InUse:       r.InUse,
+		DRBD:        r.DRBD,
+		Since:       tx.Now,
+	}
 	for _, v := range r.Volumes {
-		vs := model.VolumeStatus{Number: v.Number, DevicePath: v.DevicePath, AllocatedKiB: v.AllocatedKiB,
-			UsableKiB: v.UsableKiB, DiskState: v.DiskState, Deleted: v.Deleted, Dropped: v.Dropped, FileSystem: v.FileSystem, Identity: v.Identity, DRBD: v.DRBD}
+		vs := model.VolumeStatus{
+			Number:       v.Number,
+			DevicePath:   v.DevicePath,
+			AllocatedKiB: v.AllocatedKiB,
+			UsableKiB:    v.UsableKiB,
+			DiskState:    v.DiskState,
+			Deleted:      v.Deleted,
+			Dropped:      v.Dropped,
+			FileSystem:   v.FileSystem,
+			Identity:     v.Identity,
+			DRBD:         v.DRBD,
+		}
 		for _, l := range v.Layers {
 			vs.Layers = append(vs.Layers, model.LayerStatus(l))
 		}

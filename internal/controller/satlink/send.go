@@ -92,7 +92,9 @@ func (s *session) sendChanges(ctx context.Context, peer link.Peer, fence wire.Fe
 	return nil
 }
 
-func (s *session) resourceChange(w *model.World, key string, resend bool, set *wire.Set, sent map[string]sentInstruction) {
+func (s *session) resourceChange(
+	w *model.World, key string, resend bool, set *wire.Set, sent map[string]sentInstruction,
+) {
 	d, ok := desired.Instruction(w, key, s.node.Name)
 	if !ok {
 		if was, known := s.sent[key]; known {

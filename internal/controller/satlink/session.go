@@ -183,7 +183,10 @@ func (s *session) runOnce(ctx context.Context) error {
 		return err
 	}
 	host := hostInfo(welcome)
-	s.setState(ctx, connStatus{state: model.ConnConnected, reason: "the satellite is receiving its desired state"}, host)
+	s.setState(ctx, connStatus{
+		state:  model.ConnConnected,
+		reason: "the satellite is receiving its desired state",
+	}, host)
 	s.number = welcome.SetNumber
 	if err := s.sendFull(ctx, peer, fence); err != nil {
 		return fmt.Errorf("cannot send the desired state: %w", err)

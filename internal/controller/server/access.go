@@ -49,7 +49,8 @@ func openAuditLog(cfg Config) (func(v1.AuditEntry), error) {
 			l = unauthenticated
 		}
 		if err := l.Write(e); err != nil {
-			cfg.Log.Error("failed to write an audit entry", "op", e.Method+" "+e.Path, "user", e.User, "address", e.Address, "err", err)
+			cfg.Log.Error("failed to write an audit entry", "op", e.Method+" "+e.Path, "user", e.User, "address",
+				e.Address, "err", err)
 		}
 	}, nil
 }
@@ -167,7 +168,13 @@ func (c *Controller) registerRoot(ctx context.Context, host, hash string) error 
 		return nil
 	}
 	_, err := c.eng.Do(ctx, "start", func(tx *model.Tx) error {
-		tx.AddToken(&model.Token{Description: "root of " + host, Hash: hash, Created: tx.Now, Host: host, Role: authz.Administrator.String()})
+		tx.AddToken(&model.Token{
+			Description: "root of " + host,
+			Hash:        hash,
+			Created:     tx.Now,
+			Host:        host,
+			Role:        authz.Administrator.String(),
+		})
 		return nil
 	})
 	return err

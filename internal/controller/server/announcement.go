@@ -206,7 +206,11 @@ func (n *announcement) verifyRequest(r *http.Request) (*http.Request, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot parse the client's certificate: %w", err)
 		}
-		out.TLS = &tls.ConnectionState{HandshakeComplete: true, PeerCertificates: []*x509.Certificate{leaf}, VerifiedChains: [][]*x509.Certificate{{leaf}}}
+		out.TLS = &tls.ConnectionState{
+			HandshakeComplete: true,
+			PeerCertificates:  []*x509.Certificate{leaf},
+			VerifiedChains:    [][]*x509.Certificate{{leaf}},
+		}
 	}
 	return out, nil
 }

@@ -41,7 +41,8 @@ func TestForwardedRequest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.RemoteAddr != in.RemoteAddr || got.TLS.VerifiedChains[0][0].Subject.CommonName != "alice" || got.Header.Get(headerFrom) != "" {
+	if got.RemoteAddr != in.RemoteAddr || got.TLS.VerifiedChains[0][0].Subject.CommonName != "alice" ||
+		got.Header.Get(headerFrom) != "" {
 		t.Fatalf("got %+v, %v", got, err)
 	}
 	if isControllerRequest(got) {

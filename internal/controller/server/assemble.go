@@ -49,15 +49,31 @@ func assemble(ctx context.Context, cfg Config, db store.Store, holder string) (*
 		return nil, err
 	}
 	reportBad(reports, eng.BadRecords())
-	network := &satlink.Dialer{Engine: eng, Special: cfg.Special, UserTLS: cfg.SatelliteTLS, JoinToken: cfg.JoinToken, Now: time.Now, Log: cfg.Log}
+	network := &satlink.Dialer{
+		Engine:    eng,
+		Special:   cfg.Special,
+		UserTLS:   cfg.SatelliteTLS,
+		JoinToken: cfg.JoinToken,
+		Now:       time.Now,
+		Log:       cfg.Log,
+	}
 	dial := cfg.Dial
 	if dial == nil {
 		dial = network.Dial
 	}
 	id := clusterID(eng)
 	collector := metrics.New(eng, reports, cfg.Version)
-	links := satlink.New(satlink.Config{Engine: eng, Dial: dial, Log: cfg.Log, Now: time.Now,
-		Cluster: id, Controller: holder, Program: cfg.Version.Version, Observe: collector.ObserveLink, Failed: reports.AddRemote})
+	links := satlink.New(satlink.Config{
+		Engine:     eng,
+		Dial:       dial,
+		Log:        cfg.Log,
+		Now:        time.Now,
+		Cluster:    id,
+		Controller: holder,
+		Program:    cfg.Version.Version,
+		Observe:    collector.ObserveLink,
+		Failed:     reports.AddRemote,
+	})
 	c := &Controller{cfg: cfg, db: db, eng: eng, links: links, changeLog: changeLog, cluster: id}
 	c.addRunners()
 	if err := c.addAPI(reports, collector, network); err != nil {
@@ -75,7 +91,15 @@ func (c *Controller) addRunners() {
 	c.targets = gatewayrunner.New(gatewayrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.files = filerunner.New(filerunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
 	c.snapshots = snapshotrunner.New(snapshotrunner.Config{Engine: eng, Peer: peer, Fence: fence, Log: log})
-	c.backups = backuprunner.New(backuprunner.Config{Engine: eng, Peer: peer, Fence: fence, Snapshots: c.snapshots, Open: c.cfg.Remote, Cluster: clusters{c.cfg.Clusters}.open, Log: log})
+	c.backups = backuprunner.New(backuprunner.Config{
+		Engine:    eng,
+		Peer:      peer,
+		Fence:     fence,
+		Snapshots: c.snapshots,
+		Open:      c.cfg.Remote,
+		Cluster:   clusters{c.cfg.Clusters}.open,
+		Log:       log,
+	})
 }
 
 // addAPI creates the REST API and the web UI, which serves as the handler for both.
@@ -89,12 +113,48 @@ func (c *Controller) addAPI(reports *errorreport.Store, collector *metrics.Colle
 	if err != nil {
 		return err
 	}
-	api := rest.New(rest.Config{Engine: c.eng, Authenticator: auth, Audit: writeAudit, Satellites: c.links, Routes: all.Routes(), Reports: reports, Log: cfg.Log, Now: time.Now,
-		Version: cfg.Version, Settings: cfg.Settings, SetLogLevel: func(l v1.LogLevel) { setLevel(cfg.Level, l) }, LogLevel: levelOf(cfg.Level),
-		CreateJoinToken: network.NewJoinToken, Compare: c.links.Compare, RequireJoinToken: cfg.JoinToken, Wait: cfg.Wait, Snapshots: c.snapshots, ProbeRemote: remoteCheck(cfg.Remote), ProbeCluster: clusters{cfg.Clusters}.discover, LoadCatalog: c.backups.Catalog,
-		Files: c.files, Export: exporter(cfg, c.db, c.eng),
-		BackupDir: cfg.BackupDir, LogDir: cfg.LogDir, RecentLog: recent(cfg.Recent), Targets: c.targets, TargetRoutes: gateway.Routes(), Metrics: collector.Handler(), Observe: collector.Observe})
-	site, err := webui.New(webui.Config{GUI: guiFS(cfg.GUI), State: c.eng, API: api, Progress: c.backups.Progress, Passwords: cfg.Access.Directory != nil, IsReadOnly: readOnlyCheck(auth), Version: cfg.Version, Log: cfg.Log, Now: time.Now})
+	api := rest.New(rest.Config{
+		Engine:           c.eng,
+		Authenticator:    auth,
+		Audit:            writeAudit,
+		Satellites:       c.links,
+		Routes:           all.Routes(),
+		Reports:          reports,
+		Log:              cfg.Log,
+		Now:              time.Now,
+		Version:          cfg.Version,
+		Settings:         cfg.Settings,
+		SetLogLevel:      func(l v1.LogLevel) { setLevel(cfg.Level, l) },
+		LogLevel:         levelOf(cfg.Level),
+		CreateJoinToken:  network.NewJoinToken,
+		Compare:          c.links.Compare,
+		RequireJoinToken: cfg.JoinToken,
+		Wait:             cfg.Wait,
+		Snapshots:        c.snapshots,
+		ProbeRemote:      remoteCheck(cfg.Remote),
+		ProbeCluster:     clusters{cfg.Clusters}.discover,
+		LoadCatalog:      c.backups.Catalog,
+		Files:            c.files,
+		Export:           exporter(cfg, c.db, c.eng),
+		BackupDir:        cfg.BackupDir,
+		LogDir:           cfg.LogDir,
+		RecentLog:        recent(cfg.Recent),
+		Targets:          c.targets,
+		TargetRoutes:     gateway.Routes(),
+		Metrics:          collector.Handler(),
+		Observe:          collector.Observe,
+	})
+	site, err := webui.New(webui.Config{
+		GUI:        guiFS(cfg.GUI),
+		State:      c.eng,
+		API:        api,
+		Progress:   c.backups.Progress,
+		Passwords:  cfg.Access.Directory != nil,
+		IsReadOnly: readOnlyCheck(auth),
+		Version:    cfg.Version,
+		Log:        cfg.Log,
+		Now:        time.Now,
+	})
 	if err != nil {
 		return err
 	}
@@ -129,7 +189,9 @@ func reportBad(reports *errorreport.Store, bad []store.Bad) {
 		// A report about the entire database has no kind and key.
 		lines = append(lines, strings.TrimPrefix(strings.TrimSpace(b.Kind+" "+b.Key)+": "+b.Reason, ": "))
 	}
-	reports.Add("open the database", "", fmt.Errorf("the database is damaged or incomplete; readable records are served and the others are quarantined (see 'holdfast-controller db check'): %s", lines[0]), strings.Join(lines, "\n"))
+	reports.Add("open the database", "",
+		fmt.Errorf("the database is damaged or incomplete; readable records are served and the others are "+
+			"quarantined (see 'holdfast-controller db check'): %s", lines[0]), strings.Join(lines, "\n"))
 }
 
 // newChangeLog returns the change log, or nil if automatic backups are disabled.
@@ -140,7 +202,9 @@ func newChangeLog(cfg Config) *pitr.ChangeLog {
 	return &pitr.ChangeLog{Dir: cfg.BackupDir, Log: cfg.Log}
 }
 
-func openEngine(ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.ChangeLog) (*engine.Engine, error) {
+func openEngine(
+	ctx context.Context, cfg Config, db store.Store, holder string, changeLog *pitr.ChangeLog,
+) (*engine.Engine, error) {
 	ecfg := engine.Config{Store: db, Holder: holder, Rules: rules.All(), Log: cfg.Log, Now: time.Now,
 		NewUUID: uuid.NewString, Secret: newSharedSecret, Random: entropy.Bytes, LeaseTTL: cfg.leaseTTL()}
 	if changeLog != nil {

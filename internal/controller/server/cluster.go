@@ -33,9 +33,19 @@ func (c clusters) open(to *routes.OtherCluster) (backuprunner.Cluster, error) {
 // client returns an API client for another cluster. It accepts only the certificate with the configured
 // fingerprint or, without a fingerprint, a certificate that the system's CAs have signed.
 func (c clusters) client(to *routes.OtherCluster) (*client.Client, error) {
-	cfg := client.Config{Controllers: []string{to.URL}, Token: to.Token, Timeout: -1, UserAgent: "holdfast-controller", Transport: c.transport}
+	cfg := client.Config{
+		Controllers: []string{to.URL},
+		Token:       to.Token,
+		Timeout:     -1,
+		UserAgent:   "holdfast-controller",
+		Transport:   c.transport,
+	}
 	if to.Fingerprint != "" {
-		cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: pinCertificate(to.Fingerprint)} //nolint:gosec // its fingerprint is compared
+		cfg.TLS = &tls.Config{
+			MinVersion:         tls.VersionTLS12,
+			InsecureSkipVerify: true,
+			VerifyConnection:   pinCertificate(to.Fingerprint),
+		} //nolint:gosec // its fingerprint is compared
 	}
 	return client.New(cfg)
 }
@@ -44,7 +54,9 @@ func (c clusters) client(to *routes.OtherCluster) (*client.Client, error) {
 func pinCertificate(fingerprint string) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		if seen := certs.Fingerprint(s.PeerCertificates[0]); seen != fingerprint {
-			return fmt.Errorf("its certificate has the SHA-256 fingerprint %s instead of %s; if the new certificate is legitimate, run 'remote modify linstor' with --fingerprint", seen, fingerprint)
+			return fmt.Errorf("its certificate has the SHA-256 fingerprint %s instead of %s; "+
+				"if the new certificate is legitimate, run 'remote modify linstor' with --fingerprint",
+				seen, fingerprint)
 		}
 		return nil
 	}
@@ -118,7 +130,13 @@ func (o otherCluster) ToLinstor(ctx context.Context, r v1.LinstorShipRequest) er
 		number, _ := strconv.Atoi(part) // LINSTOR also compares a non-numeric part as 0
 		r.SrcVersion = append(r.SrcVersion, number)
 	}
-	base, err := o.api.Backups.LinstorBase(ctx, v1.LinstorBaseRequest{SrcVersion: r.SrcVersion, SrcClusterID: r.SrcClusterID, DstRscName: r.DstRscName, SrcSnapDfnUUIDs: []string{}, DstNodeName: r.DstNodeName})
+	base, err := o.api.Backups.LinstorBase(ctx, v1.LinstorBaseRequest{
+		SrcVersion:      r.SrcVersion,
+		SrcClusterID:    r.SrcClusterID,
+		DstRscName:      r.DstRscName,
+		SrcSnapDfnUUIDs: []string{},
+		DstNodeName:     r.DstNodeName,
+	})
 	if err != nil {
 		return classifyRefusal(err)
 	}
@@ -130,7 +148,8 @@ func (o otherCluster) ToLinstor(ctx context.Context, r v1.LinstorShipRequest) er
 	if err == nil && !response.CanReceive {
 		return linstorRefusal(response.Responses)
 	}
-	if apiErr, ok := errors.AsType[*client.APIError](err); ok && json.Unmarshal(apiErr.Raw, &response) == nil && len(response.Responses) > 0 {
+	if apiErr, ok := errors.AsType[*client.APIError](err); ok && json.Unmarshal(apiErr.Raw, &response) == nil &&
+		len(response.Responses) > 0 {
 		return linstorRefusal(response.Responses)
 	}
 	return classifyRefusal(err)
@@ -173,7 +192,7 @@ func (o otherCluster) EndReceive(ctx context.Context, id string) error {
 // temporary are returned unchanged, so that the request is retried.
 func classifyRefusal(err error) error {
 	var apiErr *client.APIError
-	if !errors.As(err, &apiErr) || apiErr.Status >= http.StatusInternalServerError && len(apiErr.RCs) == 0 {
+	if !errors.As(err, &apiErr) || (apiErr.Status >= http.StatusInternalServerError && len(apiErr.RCs) == 0) {
 		return err
 	}
 	// During a failover or a database outage the request may have been applied, so it is repeated.

@@ -29,17 +29,29 @@ func TestDiscoverOtherCluster(t *testing.T) {
 		sent   []string
 		refuse string
 	}{
-		{"without a token", routes.OtherCluster{}, routes.OtherCluster{ID: "far", Fingerprint: actual}, []string{"", ""}, ""},
-		{"token and untrusted certificate", routes.OtherCluster{Token: "t"}, routes.OtherCluster{Token: "t", UntrustedFingerprint: actual}, nil, "unknown authority"},
-		{"token and fingerprint", routes.OtherCluster{Token: "t", Fingerprint: actual}, routes.OtherCluster{ID: "far", Token: "t", Fingerprint: actual}, []string{"Bearer t", "Bearer t"}, ""},
-		{"another certificate", routes.OtherCluster{Token: "t", Fingerprint: another}, routes.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
+		{"without a token", routes.OtherCluster{}, routes.OtherCluster{
+			ID:          "far",
+			Fingerprint: actual,
+		}, []string{"", ""}, ""},
+		{"token and untrusted certificate", routes.OtherCluster{Token: "t"}, routes.OtherCluster{
+			Token:                "t",
+			UntrustedFingerprint: actual,
+		}, nil, "unknown authority"},
+		{"token and fingerprint", routes.OtherCluster{
+			Token:       "t",
+			Fingerprint: actual,
+		}, routes.OtherCluster{ID: "far", Token: "t", Fingerprint: actual}, []string{"Bearer t", "Bearer t"}, ""},
+		{"another certificate", routes.OtherCluster{
+			Token:       "t",
+			Fingerprint: another,
+		}, routes.OtherCluster{Token: "t", Fingerprint: another}, nil, "--fingerprint"},
 	} {
 		tokens, c.to.URL, c.want.URL = nil, remote.URL, remote.URL
 		err := clusters{}.discover(t.Context(), &c.to)
 		if c.to != c.want || !slices.Equal(tokens, c.sent) {
 			t.Errorf("%s: %+v, with tokens %q", c.name, c.to, tokens)
 		}
-		if (err == nil) != (c.refuse == "") || err != nil && !strings.Contains(err.Error(), c.refuse) {
+		if (err == nil) != (c.refuse == "") || (err != nil && !strings.Contains(err.Error(), c.refuse)) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

@@ -268,10 +268,13 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	if c.changeLog != nil {
 		g.Go(func() error { c.changeLog.Run(gctx); return nil })
 	}
-	for _, work := range []func(context.Context){c.balance, c.targets.Run, c.files.Run, c.snapshots.Run, c.backups.Run, c.doctor, c.housekeeping} {
+	for _, work := range []func(context.Context){c.balance, c.targets.Run, c.files.Run, c.snapshots.Run, c.backups.Run,
+		c.doctor, c.housekeeping} {
 		g.Go(func() error {
 			// Background workers do not start while the database may be stale (safe mode).
-			if c.eng.Await(gctx, func(w *model.World) bool { return w.ControllerStatus().SafeModeReason == "" }) == nil {
+			if c.eng.Await(gctx, func(w *model.World) bool {
+				return w.ControllerStatus().SafeModeReason == ""
+			}) == nil {
 				work(gctx)
 			}
 			return nil
@@ -283,7 +286,8 @@ func (c *Controller) lead(ctx context.Context, startServing func(context.Context
 	if a := w.Authority(); a != nil {
 		cluster = a.Cluster
 	}
-	c.cfg.Log.Info("controller is ready", "cluster", cluster, "rev", w.Rev, "nodes", w.Nodes.Len(), "resources", w.Resources.Len())
+	c.cfg.Log.Info("controller is ready", "cluster", cluster, "rev", w.Rev, "nodes", w.Nodes.Len(), "resources",
+		w.Resources.Len())
 	err := g.Wait()
 	stopEngine()
 	return errors.Join(err, <-done)
@@ -305,7 +309,10 @@ func (c *Controller) endStreams() {
 }
 
 // serve serves one listener until ctx is canceled.
-func serve(ctx context.Context, g *errgroup.Group, cfg Config, l net.Listener, t *tls.Config, handler http.Handler, endStreams func()) {
+func serve(
+	ctx context.Context, g *errgroup.Group, cfg Config, l net.Listener, t *tls.Config, handler http.Handler,
+	endStreams func(),
+) {
 	srv := httplimit.Server(handler, idleTimeout, cfg.Log)
 	srv.TLSConfig = t
 	limited := httplimit.Limit(l, cfg.Log)

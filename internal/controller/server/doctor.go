@@ -87,7 +87,8 @@ func (c *Controller) repairAll(ctx context.Context, now time.Time, backoffs map[
 			continue
 		}
 		for _, a := range found.SafeActions {
-			c.cfg.Log.Info("starting an automatic repair", "action", a.Kind, "res", d.Name, "node", a.Node, "peer", a.Peer, "reason", a.Reason)
+			c.cfg.Log.Info("starting an automatic repair", "action", a.Kind, "res", d.Name, "node", a.Node, "peer",
+				a.Peer, "reason", a.Reason)
 		}
 	}
 	for name, t := range backoffs {

@@ -41,9 +41,16 @@ func (m *member) findLeader(ctx context.Context, n *announcement) (*url.URL, htt
 	}
 	way := &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: probeTimeout, KeepAlive: 5 * time.Second}).DialContext,
-		TLSHandshakeTimeout: probeTimeout, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second, ForceAttemptHTTP2: true,
+		TLSHandshakeTimeout: probeTimeout,
+		MaxIdleConnsPerHost: 64,
+		IdleConnTimeout:     30 * time.Second,
+		ForceAttemptHTTP2:   true,
 		// The host name in the certificate is irrelevant: it must be the announced certificate.
-		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: n.verify},
+		TLSClientConfig: &tls.Config{
+			MinVersion:         tls.VersionTLS12,
+			InsecureSkipVerify: true,
+			VerifyConnection:   n.verify,
+		},
 	}
 	var errs []error
 	for _, scheme := range []string{"https:", "http:"} {
@@ -113,7 +120,9 @@ func (n *announcement) probe(ctx context.Context, way http.RoundTripper, base st
 }
 
 // call sends a request to the leader in this controller's own name.
-func (n *announcement) call(ctx context.Context, way http.RoundTripper, method, to string, body []byte) ([]byte, error) {
+func (n *announcement) call(
+	ctx context.Context, way http.RoundTripper, method, to string, body []byte,
+) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, to, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("request to the leader failed: %w", err)
@@ -159,7 +168,8 @@ func (m *member) sendRootToken(ctx context.Context, n *announcement) error {
 		return err
 	}
 	// The signature covers only the method and the URL, so the token's hash must be part of the URL.
-	_, err = n.call(ctx, way, http.MethodPost, base.String()+pathToken+"?"+url.Values{"root": {string(body)}}.Encode(), nil)
+	_, err = n.call(ctx, way, http.MethodPost, base.String()+pathToken+"?"+url.Values{"root": {string(body)}}.Encode(),
+		nil)
 	return err
 }
 
@@ -170,6 +180,7 @@ func (m *member) acceptRootToken(c *Controller, w http.ResponseWriter, r *http.R
 		err = c.registerRoot(r.Context(), t.Host, t.Hash)
 	}
 	if err != nil {
-		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "Cannot register the root token of host %s.", t.Host).Because("%v", err))
+		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "Cannot register the root token of host %s.", t.Host).
+			Because("%v", err))
 	}
 }

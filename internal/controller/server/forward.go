@@ -93,8 +93,10 @@ func (m *member) serveForwarded(c *Controller, w http.ResponseWriter, r *http.Re
 	announced := m.announced.Load()
 	original, err := announced.verifyRequest(r)
 	if err != nil {
-		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "The forwarded request was rejected.").Because("%v", err).
-			Fix("Check that all controllers use the same database and that their clocks are synchronized.").WithStatus(http.StatusForbidden))
+		writeError(w, apierror.New(v1.FailAccessDeniedCommand, "The forwarded request was rejected.").
+			Because("%v", err).
+			Fix("Check that all controllers use the same database and that their clocks are synchronized.").
+			WithStatus(http.StatusForbidden))
 		return
 	}
 	if !isControllerRequest(original) {
@@ -144,7 +146,9 @@ func (m *member) forward(w http.ResponseWriter, r *http.Request, secure bool) {
 			return
 		}
 		if !canRetry(r, err) {
-			writeError(w, apierror.New(v1.FailUnknownError, "It is not known whether the change was made: the connection to the leader was lost.").Because("%v", err).
+			writeError(w, apierror.New(v1.FailUnknownError,
+				"It is not known whether the change was made: the connection to the leader was lost.").
+				Because("%v", err).
 				Fix("Check the object, and retry the command if it has not changed.").WithStatus(http.StatusBadGateway))
 			return
 		}

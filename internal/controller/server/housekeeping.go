@@ -57,7 +57,10 @@ func (c *Controller) recordSpace(ctx context.Context) {
 	if !space.IsDue(c.eng.World(), time.Now()) {
 		return
 	}
-	if _, err := c.eng.Do(ctx, "", func(tx *model.Tx) error { space.Record(tx); return nil }); err != nil && ctx.Err() == nil {
+	if _, err := c.eng.Do(ctx, "", func(tx *model.Tx) error {
+		space.Record(tx)
+		return nil
+	}); err != nil && ctx.Err() == nil {
 		c.cfg.Log.Error("failed to record storage pool usage", "err", err)
 	}
 }
@@ -113,7 +116,12 @@ func (c *Controller) backUpDatabase(ctx context.Context) {
 		return
 	}
 	for _, archive := range c.cfg.Archives {
-		name, err := pitr.Scheduler{Archive: archive, Every: c.cfg.BackupInterval, Keep: c.cfg.BackupKeep, Export: export}.BackupIfDue(ctx, time.Now())
+		name, err := pitr.Scheduler{
+			Archive: archive,
+			Every:   c.cfg.BackupInterval,
+			Keep:    c.cfg.BackupKeep,
+			Export:  export,
+		}.BackupIfDue(ctx, time.Now())
 		if err != nil && ctx.Err() == nil {
 			c.cfg.Log.Error("database backup failed", "err", err)
 		} else if name != "" {

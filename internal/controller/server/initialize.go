@@ -46,7 +46,10 @@ func initialize(ctx context.Context, eng *engine.Engine, cluster string) error {
 			"DrbdOptions/auto-verify-algo-allowed-list": "crct10dif-pclmul;crct10dif-generic;sha384-generic;" +
 				"sha512-generic;sha256-generic;md5-generic",
 		}})
-		for name, id := range map[string]string{model.DefaultPool: uuidDefaultPool, model.DefaultDisklessPool: uuidDisklessPool} {
+		for name, id := range map[string]string{
+			model.DefaultPool:         uuidDefaultPool,
+			model.DefaultDisklessPool: uuidDisklessPool,
+		} {
 			if _, ok := tx.PoolDefinitions.Get(name); !ok {
 				tx.PutPoolDefinition(&model.PoolDefinition{Name: name, UUID: id})
 			}

@@ -60,8 +60,18 @@ type member struct {
 	leaderChanged chan struct{}
 }
 
-func runMember(ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, offer *autoHTTPS) error {
-	m := &member{cfg: cfg, db: db, listeners: listeners, offer: offer, leaderChanged: make(chan struct{}), served: make(chan struct{}), intake: rest.NewBodyBuffer()}
+func runMember(
+	ctx context.Context, cfg Config, db store.Shared, listeners map[net.Listener]*tls.Config, offer *autoHTTPS,
+) error {
+	m := &member{
+		cfg:           cfg,
+		db:            db,
+		listeners:     listeners,
+		offer:         offer,
+		leaderChanged: make(chan struct{}),
+		served:        make(chan struct{}),
+		intake:        rest.NewBodyBuffer(),
+	}
 	for _, t := range listeners {
 		m.secure = m.secure || t != nil
 	}
@@ -132,7 +142,7 @@ func awaitSatellites(ctx context.Context, eng *engine.Engine) {
 	_ = eng.Await(ctx, func(w *model.World) bool {
 		for n := range w.Nodes.All {
 			s, ok := w.NodeStatus.Get(n.Name)
-			if !ok || s.Attempts == 0 && s.State != model.ConnOnline {
+			if !ok || (s.Attempts == 0 && s.State != model.ConnOnline) {
 				return false
 			}
 		}
@@ -184,7 +194,8 @@ func (m *member) standBy(ctx context.Context, holder string) error {
 			}
 		default:
 			if first {
-				m.cfg.Log.Info("another controller is the leader; this controller is a standby and forwards requests", "leader", lease.Holder)
+				m.cfg.Log.Info("another controller is the leader; this controller is a standby and forwards requests",
+					"leader", lease.Holder)
 			}
 			m.leaseSeen.Store(&now)
 			m.learnLeader(lease, text)

@@ -60,7 +60,13 @@ func (s *flakyStore) Advance(context.Context, store.Lease, uint64, uint64) (stor
 // runTestMember runs a member in simulated time until the test ends.
 func runTestMember(t *testing.T, db store.Shared) *member {
 	cfg := Config{HA: true, Log: slog.New(slog.DiscardHandler), Access: authn.Config{Mode: authz.Open}}
-	m := &member{cfg: cfg, db: db, leaderChanged: make(chan struct{}), served: make(chan struct{}), intake: rest.NewBodyBuffer()}
+	m := &member{
+		cfg:           cfg,
+		db:            db,
+		leaderChanged: make(chan struct{}),
+		served:        make(chan struct{}),
+		intake:        rest.NewBodyBuffer(),
+	}
 	close(m.served)
 	var g errgroup.Group
 	g.Go(func() error { return m.run(t.Context()) })

@@ -11,8 +11,9 @@ import (
 // over HTTP.
 func (c *Controller) redirectToHTTPS(port string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		metricsDisabled := r.URL.Path == "/metrics" && strings.EqualFold(c.eng.World().Props()["REST/disable-http-metrics"], "true")
-		if r.URL.Path == "/health" || strings.HasPrefix(r.URL.Path, "/metrics") && !metricsDisabled {
+		metricsDisabled := r.URL.Path == "/metrics" &&
+			strings.EqualFold(c.eng.World().Props()["REST/disable-http-metrics"], "true")
+		if r.URL.Path == "/health" || (strings.HasPrefix(r.URL.Path, "/metrics") && !metricsDisabled) {
 			c.api.ServeHTTP(w, r)
 			return
 		}

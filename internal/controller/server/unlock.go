@@ -17,7 +17,8 @@ func (c *Controller) unlock(ctx context.Context) {
 		return encryption.Start(tx, c.cfg.MasterPassphrase)
 	})
 	if err != nil {
-		c.cfg.Log.Error("the configured master passphrase was not accepted; encrypted volumes stay locked until 'encryption enter-passphrase'", "err", err)
+		c.cfg.Log.Error("the configured master passphrase was not accepted; "+
+			"encrypted volumes stay locked until 'encryption enter-passphrase'", "err", err)
 		return
 	}
 	c.cfg.Log.Info("entered the configured master passphrase")

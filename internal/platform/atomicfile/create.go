@@ -43,5 +43,6 @@ func Create(path string, fill func(io.Writer) error) error {
 }
 
 func alreadyExists(path string) error {
-	return apierror.New(v1.FailInvalidRequest, "The file %s already exists.", path).Because("existing files are never overwritten").Fix("Specify a different name.")
+	return apierror.New(v1.FailInvalidRequest, "The file %s already exists.", path).
+		Because("existing files are never overwritten").Fix("Specify a different name.")
 }

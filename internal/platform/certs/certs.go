@@ -69,8 +69,14 @@ func Client(f Source, log *slog.Logger) (*tls.Config, error) {
 	if w.current().pool == nil {
 		return nil, errors.New("no certificate authority is configured to verify the server's certificate")
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: w.verify,
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return w.current().pair, nil }}, nil
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		InsecureSkipVerify: true,
+		VerifyConnection:   w.verify,
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return w.current().pair, nil
+		},
+	}, nil
 }
 
 // verify checks the server's certificate against the trusted CAs.

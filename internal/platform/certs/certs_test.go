@@ -34,8 +34,15 @@ func newTestCA(t *testing.T, name string) testCA {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tmpl := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageCertSign}
+	tmpl := &x509.Certificate{
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: name},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		NotBefore:             time.Now().Add(-time.Hour),
+		NotAfter:              time.Now().Add(time.Hour),
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, &key.PublicKey, key)
 	if err != nil {
 		t.Fatal(err)
@@ -55,9 +62,14 @@ func (a testCA) issue(t *testing.T, dir, name string, serial int64) Files {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tmpl := &x509.Certificate{SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour),
-		NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	tmpl := &x509.Certificate{
+		SerialNumber: big.NewInt(serial),
+		Subject:      pkix.Name{CommonName: name},
+		NotBefore:    time.Now().Add(-time.Hour),
+		NotAfter:     time.Now().Add(time.Hour),
+		IPAddresses:  []net.IP{net.IPv4(127, 0, 0, 1)},
+		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, a.cert, &key.PublicKey, a.key)
 	if err != nil {
 		t.Fatal(err)
@@ -128,7 +140,10 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	dir, ca := t.TempDir(), newTestCA(t, "ca")
 	files := ca.issue(t, dir, "server", 10)
 	var log bytes.Buffer
-	server, err := Server(Files{Certificate: files.Certificate, Key: files.Key}, 0, slog.New(slog.NewTextHandler(&log, nil)))
+	server, err := Server(Files{
+		Certificate: files.Certificate,
+		Key:         files.Key,
+	}, 0, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +201,10 @@ func TestMutualCertificates(t *testing.T) {
 		t.Error("an outdated TLS version was accepted")
 	}
 	// The CA file is reloaded too.
-	writeFile(t, filepath.Join(dir, "server-ca.crt"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.cert.Raw}), 5)
+	writeFile(t, filepath.Join(dir, "server-ca.crt"), pem.EncodeToMemory(&pem.Block{
+		Type:  "CERTIFICATE",
+		Bytes: other.cert.Raw,
+	}), 5)
 	if _, err := connect(addr, bad); err != nil {
 		t.Errorf("the client of the new CA was rejected: %v", err)
 	}
@@ -223,10 +241,16 @@ func TestKeystores(t *testing.T) {
 			}
 			stores := map[string]keystore.KeyStore{"own.jks": keystore.New(), "trusted.jks": keystore.New()}
 			chain := []keystore.Certificate{{Type: "X509", Content: self.cert.Raw}}
-			if err := stores["own.jks"].SetPrivateKeyEntry("linstor", keystore.PrivateKeyEntry{PrivateKey: key, CertificateChain: chain}, password); err != nil {
+			if err := stores["own.jks"].SetPrivateKeyEntry("linstor", keystore.PrivateKeyEntry{
+				PrivateKey:       key,
+				CertificateChain: chain,
+			}, password); err != nil {
 				t.Fatal(err)
 			}
-			trusted := keystore.TrustedCertificateEntry{Certificate: keystore.Certificate{Type: "X509", Content: other.Raw}}
+			trusted := keystore.TrustedCertificateEntry{Certificate: keystore.Certificate{
+				Type:    "X509",
+				Content: other.Raw,
+			}}
 			if err := stores["trusted.jks"].SetTrustedCertificateEntry("other", trusted); err != nil {
 				t.Fatal(err)
 			}
@@ -252,19 +276,27 @@ func TestKeystores(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			controller, satellite, untrusted := newTestCA(t, "controller"), newTestCA(t, "satellite"), newTestCA(t, "stranger")
+			controller, satellite, untrusted := newTestCA(t, "controller"), newTestCA(t, "satellite"),
+				newTestCA(t, "stranger")
 			newKeystores := func(self testCA, other *x509.Certificate) Keystores {
 				dir := t.TempDir()
 				write(t, self, other, dir)
-				return Keystores{Keystore: filepath.Join(dir, "own.jks"), KeystorePassword: string(password), Truststore: filepath.Join(dir, "trusted.jks"),
-					TruststorePassword: string(password)}
+				return Keystores{
+					Keystore:           filepath.Join(dir, "own.jks"),
+					KeystorePassword:   string(password),
+					Truststore:         filepath.Join(dir, "trusted.jks"),
+					TruststorePassword: string(password),
+				}
 			}
 			server, err := Server(newKeystores(satellite, controller.cert), 0, discardLogger())
 			if err != nil {
 				t.Fatal(err)
 			}
 			addr := serve(t, server)
-			for clientName, self := range map[string]testCA{"the controller": controller, "an untrusted client": untrusted} {
+			for clientName, self := range map[string]testCA{
+				"the controller":      controller,
+				"an untrusted client": untrusted,
+			} {
 				client, err := Client(newKeystores(self, satellite.cert), discardLogger())
 				if err != nil {
 					t.Fatal(err)
@@ -275,7 +307,8 @@ func TestKeystores(t *testing.T) {
 			}
 			wrong := newKeystores(satellite, controller.cert)
 			wrong.KeystorePassword = "no"
-			if _, err := Server(wrong, 0, discardLogger()); err == nil || !strings.Contains(err.Error(), wrong.Keystore) {
+			if _, err := Server(wrong, 0, discardLogger()); err == nil ||
+				!strings.Contains(err.Error(), wrong.Keystore) {
 				t.Errorf("with a wrong password: %v, want an error that names the file", err)
 			}
 		})

@@ -33,7 +33,9 @@ func Database(f Files, keyPassword string) (*tls.Config, error) {
 	if _, err := loadKeyPair(f, keyPassword); err != nil {
 		return nil, err
 	}
-	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return loadKeyPair(f, keyPassword) }
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		return loadKeyPair(f, keyPassword)
+	}
 	return c, nil
 }
 

@@ -30,7 +30,9 @@ func (k Keystores) load() (loaded, error) {
 	if err != nil || k.Truststore == "" {
 		return loaded{pair: pair}, err
 	}
-	trusted, err := readFile(k.Truststore, func(data []byte) ([]*x509.Certificate, error) { return parseTruststore(data, k.TruststorePassword) })
+	trusted, err := readFile(k.Truststore, func(data []byte) ([]*x509.Certificate, error) {
+		return parseTruststore(data, k.TruststorePassword)
+	})
 	if err == nil && len(trusted) == 0 {
 		err = fmt.Errorf("%s contains no trusted certificate", k.Truststore)
 	}

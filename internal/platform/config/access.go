@@ -29,7 +29,11 @@ const (
 
 func (c *Controller) accessFields() []*field {
 	return []*field{
-		{key: "access.mode", ptr: &c.Access.Mode, check: orUnset(&c.Access.Mode, oneOf(&c.Access.Mode, accessToken, accessCertificate, accessOpen))},
+		{
+			key:   "access.mode",
+			ptr:   &c.Access.Mode,
+			check: orUnset(&c.Access.Mode, oneOf(&c.Access.Mode, accessToken, accessCertificate, accessOpen)),
+		},
 		{key: "access.public_read", ptr: &c.Access.PublicRead},
 		{key: "access.token_file", ptr: &c.Access.TokenFile},
 		{key: "access.origins", ptr: &c.Access.Origins},
@@ -79,7 +83,9 @@ func (c *Controller) DefaultHTTPSAddr() string {
 // isLinstorConfig reports whether the configuration was written for LINSTOR. LINSTOR's packages and images
 // always configure the database connection, which is unusual for Holdfast, and they have no [access] section.
 func (c *Controller) isLinstorConfig() bool {
-	if slices.ContainsFunc(c.fields, func(f *field) bool { return strings.HasPrefix(f.key, "access.") && f.source != fromDefault }) {
+	if slices.ContainsFunc(c.fields, func(f *field) bool {
+		return strings.HasPrefix(f.key, "access.") && f.source != fromDefault
+	}) {
 		return false
 	}
 	return c.isSet("db.connection_url") || c.isSet("db.user") || c.isSet("db.password")
@@ -88,20 +94,24 @@ func (c *Controller) isLinstorConfig() bool {
 // validateAccess checks the access settings that depend on other settings.
 func (c *Controller) validateAccess() (problems Problems) {
 	if c.AccessMode() == accessCertificate && (!c.HTTPS.Enabled || c.HTTPSPEM.CA == "") {
-		problems = append(problems, c.problem("access.mode", "client certificates require HTTPS and a certificate authority",
-			`set https.enabled, https.certificate, https.key and https.ca, or use mode "token"`))
+		problems = append(problems,
+			c.problem("access.mode", "client certificates require HTTPS and a certificate authority",
+				`set https.enabled, https.certificate, https.key and https.ca, or use mode "token"`))
 	}
 	if !c.LDAP.Enabled {
 		return problems
 	}
 	if !strings.HasPrefix(c.LDAP.URI, "ldap://") && !strings.HasPrefix(c.LDAP.URI, "ldaps://") {
-		problems = append(problems, c.problem("ldap.uri", "is not an LDAP URI", `use "ldaps://HOST", or "ldap://HOST" within a trusted network`))
+		problems = append(problems, c.problem("ldap.uri", "is not an LDAP URI",
+			`use "ldaps://HOST", or "ldap://HOST" within a trusted network`))
 	}
 	if !strings.Contains(c.LDAP.DN, "{user}") {
-		problems = append(problems, c.problem("ldap.dn", "has no placeholder for the user name", `include {user}, as in "uid={user},ou=people,dc=example,dc=com"`))
+		problems = append(problems, c.problem("ldap.dn", "has no placeholder for the user name",
+			`include {user}, as in "uid={user},ou=people,dc=example,dc=com"`))
 	}
 	if c.LDAP.SearchFilter != "" && c.LDAP.SearchBase == "" {
-		problems = append(problems, c.problem("ldap.search_base", "is required by ldap.search_filter", "specify the base DN for the search"))
+		problems = append(problems,
+			c.problem("ldap.search_base", "is required by ldap.search_filter", "specify the base DN for the search"))
 	}
 	return problems
 }
@@ -115,5 +125,10 @@ func (c *Controller) accessWarnings() []Warning {
 	if c.Access.Mode == "" {
 		source = c.find("db.connection_url").source
 	}
-	return []Warning{{Source: source, Key: "access.mode", Reason: `authentication is disabled, so any client that can reach the API can read and change everything; set 'mode = "token"' in the [access] section to require a token`}}
+	return []Warning{{
+		Source: source,
+		Key:    "access.mode",
+		Reason: `authentication is disabled, so any client that can reach the API can read and change everything; ` +
+			`set 'mode = "token"' in the [access] section to require a token`,
+	}}
 }

@@ -34,15 +34,20 @@ func TestPrecedence(t *testing.T) {
 		addr   string
 		source string
 	}{
-		"nothing":              {input(controllerFile, "", nil), "[::]:3370", "default"},
-		"environment":          {input(controllerFile, "", env), "127.0.0.1:3002", "environment LS_REST_BIND_ADDRESS"},
-		"HOLDFAST variable":    {input(controllerFile, "", map[string]string{"HOLDFAST_HTTP_PORT": "3003"}), "[::]:3003", "environment HOLDFAST_HTTP_PORT"},
-		"file over variable":   {input(controllerFile, file, env), "127.0.0.1:3001", "/etc/linstor/linstor.toml:2"},
-		"option over file":     {input(controllerFile, file, env, "--rest-bind", "[::1]:3004"), "[::1]:3004", "command line --rest-bind"},
-		"option with =":        {input(controllerFile, file, nil, "--rest-bind=10.0.0.1"), "10.0.0.1:3001", "/etc/linstor/linstor.toml:2"},
-		"bare IPv6":            {input(controllerFile, "", nil, "--rest-bind", "::1"), "[::1]:3370", "default"},
-		"any key as an option": {input(controllerFile, file, env, "--set", "http.port=3005"), "127.0.0.1:3005", "command line --set"},
-		"other directory":      {input(controllerFile, file, nil, "-c", "/elsewhere"), "[::]:3001", "/elsewhere/linstor.toml:2"},
+		"nothing":     {input(controllerFile, "", nil), "[::]:3370", "default"},
+		"environment": {input(controllerFile, "", env), "127.0.0.1:3002", "environment LS_REST_BIND_ADDRESS"},
+		"HOLDFAST variable": {input(controllerFile, "", map[string]string{"HOLDFAST_HTTP_PORT": "3003"}),
+			"[::]:3003", "environment HOLDFAST_HTTP_PORT"},
+		"file over variable": {input(controllerFile, file, env), "127.0.0.1:3001", "/etc/linstor/linstor.toml:2"},
+		"option over file": {input(controllerFile, file, env, "--rest-bind", "[::1]:3004"), "[::1]:3004",
+			"command line --rest-bind"},
+		"option with =": {input(controllerFile, file, nil, "--rest-bind=10.0.0.1"), "10.0.0.1:3001",
+			"/etc/linstor/linstor.toml:2"},
+		"bare IPv6": {input(controllerFile, "", nil, "--rest-bind", "::1"), "[::1]:3370", "default"},
+		"any key as an option": {input(controllerFile, file, env, "--set", "http.port=3005"), "127.0.0.1:3005",
+			"command line --set"},
+		"other directory": {input(controllerFile, file, nil, "-c", "/elsewhere"), "[::]:3001",
+			"/elsewhere/linstor.toml:2"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -106,14 +111,20 @@ const linstorControllerFile = `
 `
 
 func TestLinstorControllerFileIsAccepted(t *testing.T) {
-	args := []string{"-d", "-p", "--logs=/var/log/linstor-controller", "--log-level", "INFO", "--log-level-linstor", "DEBUG",
-		"--rest-bind", "0.0.0.0:3370", "--rest-bind-secure", "0.0.0.0:3371", "--webui-directory", "/ui", "--disable-db-version-check",
+	args := []string{"-d", "-p", "--logs=/var/log/linstor-controller", "--log-level", "INFO",
+		"--log-level-linstor", "DEBUG",
+		"--rest-bind", "0.0.0.0:3370", "--rest-bind-secure", "0.0.0.0:3371", "--webui-directory", "/ui",
+		"--disable-db-version-check",
 		"--memory-database"}
-	c, err := LoadController(input(controllerFile, linstorControllerFile, map[string]string{"MASTER_PASSPHRASE": "hush", "LS_WEBUI_DIRECTORY": "/u"}, args...))
+	c, err := LoadController(input(controllerFile, linstorControllerFile, map[string]string{
+		"MASTER_PASSPHRASE":  "hush",
+		"LS_WEBUI_DIRECTORY": "/u",
+	}, args...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Logging.Directory != "/var/log/linstor-controller" || c.Logging.SlogLevel().String() != "DEBUG" || !c.DB.InMemory {
+	if c.Logging.Directory != "/var/log/linstor-controller" || c.Logging.SlogLevel().String() != "DEBUG" ||
+		!c.DB.InMemory {
 		t.Errorf("logging %+v, in memory %v", c.Logging, c.DB.InMemory)
 	}
 	if c.GUI != "/ui" {
@@ -152,9 +163,15 @@ func TestLinstorSatelliteFileIsAccepted(t *testing.T) {
 [files]
   allowExtFiles = ["/etc/systemd/system", "/etc/drbd.d"]
 `
-	args := []string{"-l", "/var/log/linstor-satellite", "-d", "-p", "-k", "x.*", "-s", "--skip-drbd-check", "--port=3400",
-		"--bind-address", "10.0.0.1", "--override-node-name", "alpha", "--allow-ext-files", "/a,/b", "--remote-spdk", "--ebs"}
-	s, err := LoadSatellite(input(satelliteFile, file, map[string]string{"LS_KEEP_RES": "y", "LS_PLAIN_PORT_OVERRIDE": "4000", "LS_OVERRIDE_NODE_NAME": "beta"}, args...))
+	args := []string{"-l", "/var/log/linstor-satellite", "-d", "-p", "-k", "x.*", "-s", "--skip-drbd-check",
+		"--port=3400",
+		"--bind-address", "10.0.0.1", "--override-node-name", "alpha", "--allow-ext-files", "/a,/b",
+		"--remote-spdk", "--ebs"}
+	s, err := LoadSatellite(input(satelliteFile, file, map[string]string{
+		"LS_KEEP_RES":            "y",
+		"LS_PLAIN_PORT_OVERRIDE": "4000",
+		"LS_OVERRIDE_NODE_NAME":  "beta",
+	}, args...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,27 +212,42 @@ func TestControllerFileErrors(t *testing.T) {
 		file string
 		want []string
 	}{
-		"typo":               {"[http]\nprt = 1\n", []string{at + "2: http.prt: is not a known setting; did you mean http.port?"}},
-		"wrong section":      {"[http]\nkeystore = \"a\"\n", []string{"http.keystore", "did you mean https.keystore?"}},
-		"no similar key":     {"[http]\n\n\nabsolutely_other_thing = 1\n", []string{at + "4: http.absolutely_other_thing", "config show"}},
-		"dotted and inline":  {"http.prt = 1\nhttps = { prt = 2 }\n", []string{at + "1: http.prt", at + "2: https.prt"}},
+		"typo": {
+			"[http]\nprt = 1\n", []string{at + "2: http.prt: is not a known setting; did you mean http.port?"},
+		},
+		"wrong section": {"[http]\nkeystore = \"a\"\n", []string{"http.keystore", "did you mean https.keystore?"}},
+		"no similar key": {"[http]\n\n\nabsolutely_other_thing = 1\n",
+			[]string{at + "4: http.absolutely_other_thing", "config show"}},
+		"dotted and inline": {"http.prt = 1\nhttps = { prt = 2 }\n",
+			[]string{at + "1: http.prt", at + "2: https.prt"}},
 		"string for integer": {"[http]\nport = \"3370\"\n", []string{at + "2: http.port", "integer, without quotes"}},
 		"integer for string": {"[http]\nlisten_addr = 1\n", []string{at + "2: http.listen_addr", "quoted string"}},
-		"string for boolean": {"[http]\nenabled = \"yes\"\n", []string{at + "2: http.enabled", "true or false, without quotes"}},
-		"array of tables":    {"[[http]]\nport = 1\n", []string{at + "1: http", "use [http]"}},
-		"syntax":             {"[http]\nport 3370\n", []string{at + "2:", "TOML syntax"}},
-		"twice":              {"[http]\nport = 1\nport = 2\n", []string{"port", "TOML"}},
-		"port too high":      {"[http]\nport = 70000\n", []string{at + "2: http.port: 70000 is out of range; use a number from 0 to 65535"}},
-		"invalid address":    {"[http]\nlisten_addr = \"everywhere\"\n", []string{at + "2", `"everywhere" is not an IP address`}},
-		"level":              {"[logging]\nlevel = \"LOUD\"\n", []string{at + "2: logging.level", "ERROR, WARN, INFO, DEBUG, TRACE"}},
-		"no listener":        {"[http]\nenabled = false\n", []string{at + "2: http.enabled", "neither HTTP nor HTTPS"}},
-		"HTTPS without key":  {"[https]\nenabled = true\ncertificate = \"c\"\n", []string{at + "2: https.enabled", "https.key", "keytool"}},
-		"truststore is not silently ignored": {"[https]\nenabled = true\ncertificate = \"c\"\nkey = \"k\"\ntruststore = \"t\"\n",
+		"string for boolean": {"[http]\nenabled = \"yes\"\n",
+			[]string{at + "2: http.enabled", "true or false, without quotes"}},
+		"array of tables": {"[[http]]\nport = 1\n", []string{at + "1: http", "use [http]"}},
+		"syntax":          {"[http]\nport 3370\n", []string{at + "2:", "TOML syntax"}},
+		"twice":           {"[http]\nport = 1\nport = 2\n", []string{"port", "TOML"}},
+		"port too high": {
+			"[http]\nport = 70000\n",
+			[]string{at + "2: http.port: 70000 is out of range; use a number from 0 to 65535"},
+		},
+		"invalid address": {"[http]\nlisten_addr = \"everywhere\"\n",
+			[]string{at + "2", `"everywhere" is not an IP address`}},
+		"level": {"[logging]\nlevel = \"LOUD\"\n",
+			[]string{at + "2: logging.level", "ERROR, WARN, INFO, DEBUG, TRACE"}},
+		"no listener": {"[http]\nenabled = false\n", []string{at + "2: http.enabled", "neither HTTP nor HTTPS"}},
+		"HTTPS without key": {"[https]\nenabled = true\ncertificate = \"c\"\n",
+			[]string{at + "2: https.enabled", "https.key", "keytool"}},
+		"truststore is not silently ignored": {"[https]\nenabled = true\ncertificate = \"c\"\nkey = \"k\"\n" +
+			"truststore = \"t\"\n",
 			[]string{"HTTPS requires https.ca"}},
-		"LDAP without a URI":      {"[ldap]\nenabled = true\n", []string{"ldap.uri: is not an LDAP URI", "ldap.dn: has no placeholder"}},
-		"certificate without key": {"[satellites]\ncertificate = \"c\"\n", []string{"satellites.key: is also required"}},
-		"negative duration":       {"[controller]\nwait = \"-1s\"\n", []string{at + "2: controller.wait", `"20s"`}},
-		"several problems":        {"[http]\nprt = 1\nport = \"a\"\nlisten_addr = \"b\"\n", []string{at + "2", at + "3", at + "4"}},
+		"LDAP without a URI": {"[ldap]\nenabled = true\n",
+			[]string{"ldap.uri: is not an LDAP URI", "ldap.dn: has no placeholder"}},
+		"certificate without key": {"[satellites]\ncertificate = \"c\"\n",
+			[]string{"satellites.key: is also required"}},
+		"negative duration": {"[controller]\nwait = \"-1s\"\n", []string{at + "2: controller.wait", `"20s"`}},
+		"several problems": {"[http]\nprt = 1\nport = \"a\"\nlisten_addr = \"b\"\n",
+			[]string{at + "2", at + "3", at + "4"}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -237,11 +269,13 @@ func TestControllerFileErrors(t *testing.T) {
 
 func TestSSLRequiresCertificates(t *testing.T) {
 	_, err := LoadSatellite(input(satelliteFile, "[netcom]\ntype = \"ssl\"\n", nil))
-	if err == nil || !strings.Contains(err.Error(), "linstor_satellite.toml:2: netcom.type: type ssl requires netcom.certificate") {
+	if err == nil || !strings.Contains(err.Error(),
+		"linstor_satellite.toml:2: netcom.type: type ssl requires netcom.certificate") {
 		t.Errorf("got %v", err)
 	}
 	keystore := "[netcom]\ntype = \"ssl\"\nserver_certificate = \"/k.jks\"\n"
-	if _, err := LoadSatellite(input(satelliteFile, keystore, nil)); err == nil || !strings.Contains(err.Error(), "netcom.trusted_certificates") {
+	if _, err := LoadSatellite(input(satelliteFile, keystore, nil)); err == nil ||
+		!strings.Contains(err.Error(), "netcom.trusted_certificates") {
 		t.Errorf("keystore without a truststore: got %v", err)
 	}
 	if _, err := LoadSatellite(input(satelliteFile, keystore+"trusted_certificates = \"/t.jks\"\n", nil)); err != nil {
@@ -280,7 +314,8 @@ func TestMissingDirectory(t *testing.T) {
 }
 
 func TestShowMasksSecrets(t *testing.T) {
-	c, err := LoadController(input(controllerFile, linstorControllerFile, map[string]string{"MASTER_PASSPHRASE": "hush"}))
+	c, err := LoadController(input(controllerFile, linstorControllerFile,
+		map[string]string{"MASTER_PASSPHRASE": "hush"}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -291,7 +326,8 @@ func TestShowMasksSecrets(t *testing.T) {
 	if strings.Contains(table.String()+js.String(), "hush") {
 		t.Errorf("a secret is shown:\n%s", table.String())
 	}
-	for _, want := range []string{"KEY", "http.listen_addr", "127.0.0.1", "/etc/linstor/linstor.toml:4", masked, "default"} {
+	for _, want := range []string{"KEY", "http.listen_addr", "127.0.0.1", "/etc/linstor/linstor.toml:4", masked,
+		"default"} {
 		if !strings.Contains(table.String(), want) {
 			t.Errorf("table does not contain %q", want)
 		}
@@ -336,7 +372,8 @@ func TestFieldTablesAreConsistent(t *testing.T) {
 }
 
 func TestSettingsInAPIFormat(t *testing.T) {
-	c, err := LoadController(input(controllerFile, "[http]\nport = 1234\n[controller]\nwait = \"5s\"\n", nil, "--log-level", "warn"))
+	c, err := LoadController(input(controllerFile, "[http]\nport = 1234\n[controller]\nwait = \"5s\"\n", nil,
+		"--log-level", "warn"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -354,7 +391,8 @@ func TestHelpListsOptions(t *testing.T) {
 	}
 	var out bytes.Buffer
 	c.Usage(&out)
-	for _, want := range []string{"-c, --config-directory DIR", "--rest-bind ADDRESS[:PORT]", "[LS_REST_BIND_ADDRESS]", "-v, --version"} {
+	for _, want := range []string{"-c, --config-directory DIR", "--rest-bind ADDRESS[:PORT]", "[LS_REST_BIND_ADDRESS]",
+		"-v, --version"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("help does not contain %q:\n%s", want, out.String())
 		}

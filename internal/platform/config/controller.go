@@ -113,7 +113,8 @@ func LoadController(in Input) (*Controller, error) {
 // validateDependencies runs the checks that involve several settings.
 func (c *Controller) validateDependencies() (problems Problems) {
 	if !c.HTTP.Enabled && !c.HTTPS.Enabled {
-		problems = append(problems, c.problem("http.enabled", "neither HTTP nor HTTPS is enabled", "enable one of them"))
+		problems = append(problems,
+			c.problem("http.enabled", "neither HTTP nor HTTPS is enabled", "enable one of them"))
 	}
 	if c.HTTPS.Enabled {
 		if key := c.HTTPSPEM.missingKey("https", c.isSet("https.truststore")); key != "" {
@@ -123,7 +124,9 @@ func (c *Controller) validateDependencies() (problems Problems) {
 	problems = append(problems, c.validateAccess()...)
 	problems = append(problems, c.validateDatabase()...)
 	if key := c.Satellites.missingKey("satellites", true); c.Satellites != (Certificates{}) && key != "" {
-		problems = append(problems, c.problem(key, "is also required, because SSL satellite connections use certificates on both sides", pemFix))
+		problems = append(problems,
+			c.problem(key, "is also required, because SSL satellite connections use certificates on both sides",
+				pemFix))
 	}
 	return problems
 }
@@ -140,20 +143,45 @@ func (c *Controller) Settings() v1.ControllerConfig {
 	if c.Logging.LinstorLevel != "" {
 		linstor = v1.LogLevel(strings.ToUpper(c.Logging.LinstorLevel))
 	}
-	db := &v1.ControllerConfigDb{ConnectionURL: c.DB.RedactedURL(), CaCertificate: c.DB.PEM.CA, ClientCertificate: c.DB.PEM.Certificate}
+	db := &v1.ControllerConfigDb{
+		ConnectionURL:     c.DB.RedactedURL(),
+		CaCertificate:     c.DB.PEM.CA,
+		ClientCertificate: c.DB.PEM.Certificate,
+	}
 	if c.DB.InMemory {
 		db.ConnectionURL, db.InMemory = "", "mem"
 	}
 	return v1.ControllerConfig{
 		Config: &v1.ControllerConfigConfig{Dir: c.dir},
 		Debug:  &v1.ControllerConfigDebug{},
-		Log: &v1.ControllerConfigLog{Directory: c.Logging.Directory, Level: level, LevelGlobal: level, LevelLinstor: linstor,
-			LevelLinstorGlobal: linstor, RestAccessLogPath: c.accessLogPath, RestAccessMode: c.accessLogMode},
-		DB:    db,
-		HTTP:  &v1.ControllerConfigHttp{Enabled: c.HTTP.Enabled, ListenAddress: c.HTTP.Address, Port: int32(c.HTTP.Port)},
-		HTTPS: &v1.ControllerConfigHttps{Enabled: c.HTTPS.Enabled || c.DefaultHTTPSAddr() != "", ListenAddress: c.HTTPS.Address, Port: int32(c.HTTPS.Port)},
-		LDAP: &v1.ControllerConfigLdap{Enabled: c.LDAP.Enabled, PublicAccessAllowed: c.LDAP.PublicAccess, URI: c.LDAP.URI,
-			Dn: c.LDAP.DN, SearchBase: c.LDAP.SearchBase, SearchFilter: c.LDAP.SearchFilter},
+		Log: &v1.ControllerConfigLog{
+			Directory:          c.Logging.Directory,
+			Level:              level,
+			LevelGlobal:        level,
+			LevelLinstor:       linstor,
+			LevelLinstorGlobal: linstor,
+			RestAccessLogPath:  c.accessLogPath,
+			RestAccessMode:     c.accessLogMode,
+		},
+		DB: db,
+		HTTP: &v1.ControllerConfigHttp{
+			Enabled:       c.HTTP.Enabled,
+			ListenAddress: c.HTTP.Address,
+			Port:          int32(c.HTTP.Port),
+		},
+		HTTPS: &v1.ControllerConfigHttps{
+			Enabled:       c.HTTPS.Enabled || c.DefaultHTTPSAddr() != "",
+			ListenAddress: c.HTTPS.Address,
+			Port:          int32(c.HTTPS.Port),
+		},
+		LDAP: &v1.ControllerConfigLdap{
+			Enabled:             c.LDAP.Enabled,
+			PublicAccessAllowed: c.LDAP.PublicAccess,
+			URI:                 c.LDAP.URI,
+			Dn:                  c.LDAP.DN,
+			SearchBase:          c.LDAP.SearchBase,
+			SearchFilter:        c.LDAP.SearchFilter,
+		},
 	}
 }
 

@@ -73,12 +73,29 @@ func (c *Controller) ignoredFields() []*field {
 
 func (c *Controller) buildOptions() []option {
 	specific := []option{
-		{env: "LS_REST_BIND_ADDRESS", long: "rest-bind", arg: "ADDRESS[:PORT]", help: "address to serve HTTP on", keys: bindTo("http.listen_addr", "http.port")},
-		{env: "LS_REST_BIND_ADDRESS_SECURE", long: "rest-bind-secure", arg: "ADDRESS[:PORT]", help: "address to serve HTTPS on",
-			keys: bindTo("https.listen_addr", "https.port")},
+		{
+			env:  "LS_REST_BIND_ADDRESS",
+			long: "rest-bind",
+			arg:  "ADDRESS[:PORT]",
+			help: "address to serve HTTP on",
+			keys: bindTo("http.listen_addr", "http.port"),
+		},
+		{
+			env:  "LS_REST_BIND_ADDRESS_SECURE",
+			long: "rest-bind-secure",
+			arg:  "ADDRESS[:PORT]",
+			help: "address to serve HTTPS on",
+			keys: bindTo("https.listen_addr", "https.port"),
+		},
 		{long: "memory-database", help: "keep the state in memory only", keys: toKey("db.in_memory")},
 		{env: "MASTER_PASSPHRASE", keys: toKey("encrypt.passphrase")},
-		{env: "LS_WEBUI_DIRECTORY", long: "webui-directory", arg: "DIR", help: "directory of LINBIT's GUI, served under /ui/ if it exists", keys: toKey("webUi.directory")},
+		{
+			env:  "LS_WEBUI_DIRECTORY",
+			long: "webui-directory",
+			arg:  "DIR",
+			help: "directory of LINBIT's GUI, served under /ui/ if it exists",
+			keys: toKey("webUi.directory"),
+		},
 		{long: "disable-db-version-check", hidden: true, keys: toKey("db.disable_version_check")},
 	}
 	return append(append(c.Logging.options(), specific...), javaOptions()...)
@@ -105,7 +122,8 @@ func checkFingerprint(p *string) func() (string, string) {
 	return func() (string, string) {
 		*p = strings.ToLower(strings.TrimSpace(*p))
 		if *p != "" && (len(*p) != 32 || strings.Trim(*p, "0123456789abcdef") != "") {
-			return fmt.Sprintf("%q is not a cluster fingerprint", *p), "specify the 32 hexadecimal digits that 'linstor -m controller version' shows as cluster"
+			return fmt.Sprintf("%q is not a cluster fingerprint",
+				*p), "specify the 32 hexadecimal digits that 'linstor -m controller version' shows as cluster"
 		}
 		return "", ""
 	}
@@ -115,7 +133,8 @@ func checkExecutables(list *[]string) func() (string, string) {
 	return func() (string, string) {
 		for _, p := range *list {
 			if !path.IsAbs(p) || path.Clean(p) != p || strings.ContainsAny(p, " \t") {
-				return fmt.Sprintf("%q is not an absolute path", p), "specify executables by absolute path, without arguments"
+				return fmt.Sprintf("%q is not an absolute path",
+					p), "specify executables by absolute path, without arguments"
 			}
 		}
 		return "", ""

@@ -65,7 +65,8 @@ func (d *Database) checkURL() (problem, fix string) {
 	if unused || d.IsRemote() || d.ignoredKind() != "" {
 		return "", ""
 	}
-	return "unsupported database type", "use jdbc:postgresql://HOST/DATABASE, jdbc:mariadb://HOST/DATABASE, etcd://HOST:2379 or k8s, or remove the setting to use the file in db.path"
+	return "unsupported database type", "use jdbc:postgresql://HOST/DATABASE, jdbc:mariadb://HOST/DATABASE, " +
+		"etcd://HOST:2379 or k8s, or remove the setting to use the file in db.path"
 }
 
 // ignoredKind returns "h2" or "derby" if the URL names one of LINSTOR's embedded databases, which Holdfast
@@ -84,7 +85,11 @@ func (c *Controller) databaseWarnings() (ws []Warning) {
 			Reason: fmt.Sprintf("the %s database is ignored; the state is stored in %s", kind, c.DB.Path)})
 	}
 	if c.DB.InMemory {
-		ws = append(ws, Warning{Source: c.find("db.in_memory").source, Key: "db.in_memory", Reason: "the state is lost when the controller exits"})
+		ws = append(ws, Warning{
+			Source: c.find("db.in_memory").source,
+			Key:    "db.in_memory",
+			Reason: "the state is lost when the controller exits",
+		})
 	}
 	return ws
 }
@@ -92,7 +97,8 @@ func (c *Controller) databaseWarnings() (ws []Warning) {
 // validateDatabase checks the database settings that depend on each other.
 func (c *Controller) validateDatabase() (problems Problems) {
 	if (c.DB.PEM.Certificate == "") != (c.DB.PEM.Key == "") {
-		problems = append(problems, c.problem("db.client_certificate", "a client certificate requires its key", "set both db.client_certificate and db.client_key_pkcs8_pem, or neither"))
+		problems = append(problems, c.problem("db.client_certificate", "a client certificate requires its key",
+			"set both db.client_certificate and db.client_key_pkcs8_pem, or neither"))
 	}
 	return problems
 }

@@ -17,15 +17,22 @@ func (s *settings) readFile(path string) error {
 		return nil
 	}
 	if err != nil {
-		return Problems{{Source: path, Message: fmt.Sprintf("cannot be read: %v", err), Fix: "make it readable for the user that the daemon runs as"}}
+		return Problems{{
+			Source:  path,
+			Message: fmt.Sprintf("cannot be read: %v", err),
+			Fix:     "make it readable for the user that the daemon runs as",
+		}}
 	}
 	// Decode the entire file first to detect syntax errors and duplicate keys.
 	var all map[string]any
 	if err := toml.Unmarshal(data, &all); err != nil {
 		if d, ok := errors.AsType[*toml.DecodeError](err); ok {
 			row, col := d.Position()
-			return Problems{{Source: fmt.Sprintf("%s:%d:%d", path, row, col), Message: strings.TrimPrefix(d.Error(), "toml: "),
-				Fix: "fix the TOML syntax at this position"}}
+			return Problems{{
+				Source:  fmt.Sprintf("%s:%d:%d", path, row, col),
+				Message: strings.TrimPrefix(d.Error(), "toml: "),
+				Fix:     "fix the TOML syntax at this position",
+			}}
 		}
 		return Problems{{Source: path, Message: strings.TrimPrefix(err.Error(), "toml: "), Fix: "fix the TOML syntax"}}
 	}
@@ -54,7 +61,12 @@ func (w *walker) document() {
 			skip = false
 		case unstable.ArrayTable:
 			key, source := w.key("", e)
-			w.problems = append(w.problems, Problem{Source: source, Key: key, Message: "no setting is an array of tables", Fix: "use [" + key + "]"})
+			w.problems = append(w.problems, Problem{
+				Source:  source,
+				Key:     key,
+				Message: "no setting is an array of tables",
+				Fix:     "use [" + key + "]",
+			})
 			skip = true
 		case unstable.KeyValue:
 			if !skip {
@@ -96,7 +108,12 @@ func (w *walker) keyValue(prefix string, n *unstable.Node) {
 	}
 	text, ok := literal(f, n.Value())
 	if !ok {
-		w.problems = append(w.problems, Problem{Source: source, Key: key, Message: "has a value of the wrong type", Fix: f.formatHint()})
+		w.problems = append(w.problems, Problem{
+			Source:  source,
+			Key:     key,
+			Message: "has a value of the wrong type",
+			Fix:     f.formatHint(),
+		})
 		return
 	}
 	if err := f.set(text, source); err != nil {

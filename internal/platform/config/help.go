@@ -10,7 +10,12 @@ import (
 // writeOptions prints the common options and those of the daemon.
 func (s *settings) writeOptions(w io.Writer) {
 	all := append([]option{
-		{long: "config-directory", short: "c", arg: "DIR", help: "directory of the configuration file (default " + DefaultDir + ")"},
+		{
+			long:  "config-directory",
+			short: "c",
+			arg:   "DIR",
+			help:  "directory of the configuration file (default " + DefaultDir + ")",
+		},
 		{long: "set", arg: "KEY=VALUE", help: "set any key of the configuration file"},
 	}, s.options...)
 	all = append(all, option{long: "version", short: "v", help: "show the version"},
@@ -34,5 +39,6 @@ func (s *settings) writeOptions(w io.Writer) {
 		fmt.Fprintf(tw, "  %s\t%s\n", name, strings.TrimSpace(text))
 	}
 	tw.Flush()
-	fmt.Fprintf(w, "\nEvery key can also be set with an environment variable, such as %s for http.port.\nPrecedence, from lowest to highest: default, environment, file, command line.\n", EnvName("http.port"))
+	fmt.Fprintf(w, "\nEvery key can also be set with an environment variable, such as %s for http.port.\nPrecedence, "+
+		"from lowest to highest: default, environment, file, command line.\n", EnvName("http.port"))
 }

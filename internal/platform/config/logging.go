@@ -31,7 +31,11 @@ func (l *Logging) fields() []*field {
 	levels := []string{"ERROR", "WARN", "INFO", "DEBUG", "TRACE"}
 	return []*field{
 		{key: "logging.level", ptr: &l.Level, check: oneOf(&l.Level, levels...)},
-		{key: "logging.linstor_level", ptr: &l.LinstorLevel, check: orUnset(&l.LinstorLevel, oneOf(&l.LinstorLevel, levels...))},
+		{
+			key:   "logging.linstor_level",
+			ptr:   &l.LinstorLevel,
+			check: orUnset(&l.LinstorLevel, oneOf(&l.LinstorLevel, levels...)),
+		},
 		{key: "logging.format", ptr: &l.Format, check: oneOf(&l.Format, logging.Formats()...)},
 		{key: "logging.directory", ptr: &l.Directory},
 	}
@@ -86,4 +90,5 @@ func (c Certificates) missingKey(section string, withCA bool) (key string) {
 }
 
 // pemFix explains how to convert a Java keystore to the PEM files that the API listener requires.
-const pemFix = "specify the paths of PEM files; convert a Java keystore with 'keytool -importkeystore -deststoretype pkcs12' and 'openssl pkcs12'"
+const pemFix = "specify the paths of PEM files; convert a Java keystore with 'keytool -importkeystore -deststoretype " +
+	"pkcs12' and 'openssl pkcs12'"

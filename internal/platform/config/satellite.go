@@ -85,12 +85,14 @@ func LoadSatellite(in Input) (*Satellite, error) {
 		return s, err
 	}
 	// LS_PLAIN_PORT_OVERRIDE applies only to plain connections.
-	if port := s.find("netcom.port"); s.SSL() && (port.source == fromDefault || port.source == "environment LS_PLAIN_PORT_OVERRIDE") {
+	if port := s.find("netcom.port"); s.SSL() &&
+		(port.source == fromDefault || port.source == "environment LS_PLAIN_PORT_OVERRIDE") {
 		s.Port, port.source = sslPort, fromDefault
 	}
 	problems := append(Problems(nil).add(err), s.check()...)
 	if key := s.missingKey(); s.SSL() && key != "" {
-		problems = append(problems, s.problem("netcom.type", "type ssl requires "+key, "specify the paths of PEM files or Java keystores"))
+		problems = append(problems,
+			s.problem("netcom.type", "type ssl requires "+key, "specify the paths of PEM files or Java keystores"))
 	}
 	return s, problems.orNil()
 }
@@ -116,12 +118,22 @@ func (s *Satellite) Addr() string { return joinHostPort(s.Address, s.Port) }
 func (s *Satellite) Warnings() []Warning {
 	ws := s.ignoredWarnings()
 	if !s.SSL() && s.PEM != (Certificates{}) {
-		i := slices.IndexFunc(s.fields, func(f *field) bool { return strings.HasPrefix(f.key, "netcom.") && f.source != fromDefault })
-		ws = append(ws, Warning{Source: s.fields[i].source, Key: "netcom.type", Reason: "certificates are configured, but the type is plain; set it to ssl to use them"})
+		i := slices.IndexFunc(s.fields, func(f *field) bool {
+			return strings.HasPrefix(f.key, "netcom.") && f.source != fromDefault
+		})
+		ws = append(ws, Warning{
+			Source: s.fields[i].source,
+			Key:    "netcom.type",
+			Reason: "certificates are configured, but the type is plain; set it to ssl to use them",
+		})
 	}
 	if s.Plain {
-		ws = append(ws, Warning{Source: s.find("netcom.plain").source, Key: "netcom.plain",
-			Reason: "the cluster's built-in TLS is disabled: any client that can reach the port controls this node's disks"})
+		ws = append(ws, Warning{
+			Source: s.find("netcom.plain").source,
+			Key:    "netcom.plain",
+			Reason: "the cluster's built-in TLS is disabled: any client that can reach the port controls " +
+				"this node's disks",
+		})
 	}
 	return ws
 }
@@ -176,10 +188,35 @@ func (s *Satellite) buildOptions() []option {
 	specific := []option{
 		{env: "LS_PLAIN_PORT_OVERRIDE", keys: toKey("netcom.port")},
 		{long: "port", arg: "PORT", help: "port that the controller connects to", keys: toKey("netcom.port")},
-		{env: "LS_BIND_ADDRESS", long: "bind-address", arg: "ADDRESS", help: "address to listen on", keys: bindTo("netcom.bind_address", "netcom.port")},
-		{env: "LS_OVERRIDE_NODE_NAME", long: "override-node-name", arg: "NAME", help: "name of this node", keys: toKey("satellite.node_name")},
-		{env: "LS_ALLOW_EXT_FILES", long: "allow-ext-files", arg: "DIRS", help: "directories that external files may be written to", keys: toKey("files.allowExtFiles")},
-		{env: "LS_KEEP_RES", long: "keep-res", short: "k", arg: "REGEX", hidden: true, keys: toKey("satellite.keep_res")},
+		{
+			env:  "LS_BIND_ADDRESS",
+			long: "bind-address",
+			arg:  "ADDRESS",
+			help: "address to listen on",
+			keys: bindTo("netcom.bind_address", "netcom.port"),
+		},
+		{
+			env:  "LS_OVERRIDE_NODE_NAME",
+			long: "override-node-name",
+			arg:  "NAME",
+			help: "name of this node",
+			keys: toKey("satellite.node_name"),
+		},
+		{
+			env:  "LS_ALLOW_EXT_FILES",
+			long: "allow-ext-files",
+			arg:  "DIRS",
+			help: "directories that external files may be written to",
+			keys: toKey("files.allowExtFiles"),
+		},
+		{
+			env:    "LS_KEEP_RES",
+			long:   "keep-res",
+			short:  "k",
+			arg:    "REGEX",
+			hidden: true,
+			keys:   toKey("satellite.keep_res"),
+		},
 		{long: "skip-hostname-check", short: "s", hidden: true, keys: toKey("satellite.skip_checks")},
 		{long: "skip-drbd-check", hidden: true, keys: toKey("satellite.skip_checks")},
 		{long: "remote-spdk", hidden: true, keys: toKey("satellite.special")},

@@ -68,8 +68,11 @@ func (s *settings) load(file string) (rest []string, err error) {
 	problems := s.applyEnv()
 	if s.dir != DefaultDir {
 		if info, err := s.in.Stat(s.dir); err != nil || !info.IsDir() {
-			return rest, append(problems, Problem{Source: "command line --config-directory", Message: fmt.Sprintf("%s is not a directory", s.dir),
-				Fix: "specify the directory that contains " + file})
+			return rest, append(problems, Problem{
+				Source:  "command line --config-directory",
+				Message: fmt.Sprintf("%s is not a directory", s.dir),
+				Fix:     "specify the directory that contains " + file,
+			})
 		}
 	}
 	if err := s.readFile(filepath.Join(s.dir, file)); err != nil {
@@ -84,7 +87,7 @@ func (s *settings) load(file string) (rest []string, err error) {
 }
 
 func (s *settings) find(key string) *field {
-	i := slices.IndexFunc(s.fields, func(f *field) bool { return f.key == key || f.alias == key && key != "" })
+	i := slices.IndexFunc(s.fields, func(f *field) bool { return f.key == key || (f.alias == key && key != "") })
 	if i < 0 {
 		return nil
 	}
@@ -92,7 +95,12 @@ func (s *settings) find(key string) *field {
 }
 
 func (s *settings) unknownKey(key, source string) Problem {
-	p := Problem{Source: source, Key: key, Message: "is not a known setting", Fix: "remove it; 'config show' lists all settings"}
+	p := Problem{
+		Source:  source,
+		Key:     key,
+		Message: "is not a known setting",
+		Fix:     "remove it; 'config show' lists all settings",
+	}
 	keys := make([]string, len(s.fields))
 	for i, f := range s.fields {
 		keys[i] = f.key
@@ -154,7 +162,8 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 		case f == nil:
 			return s.unknownKey(key, "")
 		case f.secret:
-			return fmt.Errorf("%s is a secret, which other users could see on the command line; set it in the configuration file", key)
+			return fmt.Errorf("%s is a secret, which other users could see on the command line; "+
+				"set it in the configuration file", key)
 		}
 		overrides = append(overrides, override{f.key, value, "command line --set"})
 		return nil
@@ -178,7 +187,9 @@ func (s *settings) parseArgs() (overrides []override, rest []string, err error) 
 		}
 	}
 	if err := fset.Parse(s.in.Args); err != nil {
-		return nil, nil, &UsageError{Message: strings.Replace(err.Error(), "flag provided but not defined: -", "unknown option -", 1)}
+		return nil, nil, &UsageError{
+			Message: strings.Replace(err.Error(), "flag provided but not defined: -", "unknown option -", 1),
+		}
 	}
 	return overrides, fset.Args(), nil
 }
@@ -208,7 +219,11 @@ func (s *settings) isSet(key string) bool { return s.find(key).source != fromDef
 func (s *settings) ignoredWarnings() (ws []Warning) {
 	for _, f := range s.fields {
 		if f.ignoreReason != "" && f.source != fromDefault {
-			ws = append(ws, Warning{Source: f.source, Key: f.key, Reason: "has no effect in this version: " + f.ignoreReason})
+			ws = append(ws, Warning{
+				Source: f.source,
+				Key:    f.key,
+				Reason: "has no effect in this version: " + f.ignoreReason,
+			})
 		}
 	}
 	return ws

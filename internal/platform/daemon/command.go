@@ -40,7 +40,8 @@ func HandleStartup(st Streams, binary, version string, s Settings, err error) (c
 		fmt.Fprintf(st.Out, "%s %s\n", binary, version)
 		return ExitOK, false
 	case err != nil:
-		fmt.Fprintf(st.Err, "%s: the configuration has errors:\n  %s\n", binary, strings.ReplaceAll(err.Error(), "\n", "\n  "))
+		fmt.Fprintf(st.Err, "%s: the configuration has errors:\n  %s\n",
+			binary, strings.ReplaceAll(err.Error(), "\n", "\n  "))
 		return ExitConfig, false
 	}
 	return ExitOK, true

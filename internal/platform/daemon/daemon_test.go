@@ -101,14 +101,19 @@ func TestExitCodes(t *testing.T) {
 		want int
 		log  []string
 	}{
-		"done":                            {nil, ExitOK, nil},
-		"error":                           {errors.New("database is damaged"), ExitCritical, []string{"database is damaged"}},
+		"done": {nil, ExitOK, nil},
+		"error": {errors.New("database is damaged"), ExitCritical,
+			[]string{"database is damaged"}},
 		"canceled without a stop request": {context.Canceled, ExitCritical, nil},
 		"port in use": {func() error {
 			_, err := net.Listen("tcp", l.Addr().String())
 			return fmt.Errorf("listen: %w", err)
 		}(), ExitNetwork, []string{l.Addr().String(), fmt.Sprintf("process %d", os.Getpid()), "--help"}},
-		"address not available": {&net.OpError{Op: "listen", Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}, Err: syscall.EADDRNOTAVAIL},
+		"address not available": {&net.OpError{
+			Op:   "listen",
+			Addr: &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1},
+			Err:  syscall.EADDRNOTAVAIL,
+		},
 			ExitNetwork, []string{"192.0.2.1:1", "does not have the address"}},
 		"dial error is not a listen error": {&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, ExitCritical, nil},
 	}
@@ -116,7 +121,8 @@ func TestExitCodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var log bytes.Buffer
 			m := Manager{Notify: func(string) error { return nil }}
-			got := Supervise(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), m, func(context.Context, func(string)) error { return tt.err })
+			got := Supervise(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), m,
+				func(context.Context, func(string)) error { return tt.err })
 			if got != tt.want {
 				t.Errorf("exit code %d, want %d", got, tt.want)
 			}
@@ -132,8 +138,10 @@ func TestExitCodes(t *testing.T) {
 func TestPortOwner(t *testing.T) {
 	// An excerpt of the kernel's table: 3370 is 0D2A, state 0A is LISTEN.
 	const table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n" +
-		"   0: 0100007F:0D2A 00000000:0000 01 00000000:00000000 00:00000000 00000000     0        0 111 1 0 100 0 0 10 0\n" +
-		"   1: 00000000:0D2A 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 222 1 0 100 0 0 10 0\n"
+		"   0: 0100007F:0D2A 00000000:0000 01 00000000:00000000 00:00000000 00000000     0        0 111 1 0 " +
+		"100 0 0 10 0\n" +
+		"   1: 00000000:0D2A 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 222 1 0 " +
+		"100 0 0 10 0\n"
 	dir := t.TempDir()
 	for path, content := range map[string]string{"net/tcp": table, "7/comm": "java\n", "8/comm": "sh\n"} {
 		if err := errors.Join(os.MkdirAll(filepath.Join(dir, filepath.Dir(path)), 0o700),
@@ -142,7 +150,8 @@ func TestPortOwner(t *testing.T) {
 		}
 	}
 	for link, target := range map[string]string{"8/fd/1": "socket:[111]", "7/fd/5": "socket:[222]"} {
-		if err := errors.Join(os.MkdirAll(filepath.Join(dir, filepath.Dir(link)), 0o700), os.Symlink(target, filepath.Join(dir, link))); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, filepath.Dir(link)), 0o700),
+			os.Symlink(target, filepath.Join(dir, link))); err != nil {
 			t.Fatal(err)
 		}
 	}

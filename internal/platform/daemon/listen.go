@@ -50,11 +50,13 @@ func explainListen(err error) string {
 				process = o
 			}
 		}
-		return fmt.Sprintf("cannot listen on %s: the address is in use by %s; stop that process, or %s", op.Addr, process, hint)
+		return fmt.Sprintf("cannot listen on %s: the address is in use by %s; stop that process, or %s",
+			op.Addr, process, hint)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Sprintf("cannot listen on %s: this host does not have the address; %s", op.Addr, hint)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Sprintf("cannot listen on %s: ports below 1024 require the capability CAP_NET_BIND_SERVICE; %s", op.Addr, hint)
+		return fmt.Sprintf("cannot listen on %s: ports below 1024 require the capability CAP_NET_BIND_SERVICE; %s",
+			op.Addr, hint)
 	}
 	return fmt.Sprintf("cannot listen on %s: %v; %s", op.Addr, op.Err, hint)
 }

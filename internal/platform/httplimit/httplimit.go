@@ -20,5 +20,11 @@ const (
 
 // Server returns an HTTP server with header limits. It closes connections that are idle for longer than idle.
 func Server(h http.Handler, idle time.Duration, log *slog.Logger) *http.Server {
-	return &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeaderBytes, IdleTimeout: idle, ErrorLog: logging.HTTPErrors(log)}
+	return &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: headerTimeout,
+		MaxHeaderBytes:    maxHeaderBytes,
+		IdleTimeout:       idle,
+		ErrorLog:          logging.HTTPErrors(log),
+	}
 }

@@ -69,7 +69,10 @@ func TestLongHeadersAreRejected(t *testing.T) {
 	srv := Server(http.NotFoundHandler(), time.Minute, slog.New(slog.DiscardHandler))
 	defer srv.Close()
 	go func() { _ = srv.Serve(l) }()
-	for length, want := range map[int]int{maxHeaderBytes / 2: http.StatusNotFound, 2 * maxHeaderBytes: http.StatusRequestHeaderFieldsTooLarge} {
+	for length, want := range map[int]int{
+		maxHeaderBytes / 2: http.StatusNotFound,
+		2 * maxHeaderBytes: http.StatusRequestHeaderFieldsTooLarge,
+	} {
 		r, err := http.Get(fmt.Sprintf("http://%s/?%s", l.Addr(), strings.Repeat("a", length)))
 		if err != nil {
 			t.Fatal(err)

@@ -53,7 +53,8 @@ func (l *Listener) acquire(host netip.Prefix) bool {
 	}
 	l.conns[host]++
 	if l.conns[host] == l.limit {
-		l.log.Warn("host reached the connection limit; rejecting further connections", "from", host, "connections", l.limit)
+		l.log.Warn("host reached the connection limit; rejecting further connections", "from", host,
+			"connections", l.limit)
 	}
 	return true
 }

@@ -16,7 +16,8 @@ type httpErrors struct{ log *slog.Logger }
 func (h httpErrors) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	if strings.Contains(text, "Accept error") {
-		h.log.Error("cannot accept connections; if there are too many open files, raise the service's LimitNOFILE or find the client that opens too many connections", "err", text)
+		h.log.Error("cannot accept connections; if there are too many open files, "+
+			"raise the service's LimitNOFILE or find the client that opens too many connections", "err", text)
 	} else {
 		h.log.Debug(text)
 	}

@@ -18,7 +18,9 @@ type Recent struct {
 // WithRecent returns a logger that also keeps the last limit bytes of its output in memory.
 func WithRecent(l *slog.Logger, limit int) (*slog.Logger, *Recent) {
 	r := &Recent{limit: limit}
-	return slog.New(teeHandler{l.Handler(), slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug - 4})}), r
+	return slog.New(teeHandler{
+		l.Handler(), slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug - 4}),
+	}), r
 }
 
 // Write implements io.Writer. Each call must contain complete lines.

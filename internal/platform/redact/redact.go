@@ -21,9 +21,10 @@ const (
 )
 
 var (
-	keyName     = regexp.MustCompile(keyWords)
-	privateKey  = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|\z)`)
-	assignment  = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretWord + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted + `|[^\s,;"'\\]+)`)
+	keyName    = regexp.MustCompile(keyWords)
+	privateKey = regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*PRIVATE KEY-----|\z)`)
+	assignment = regexp.MustCompile(`(?i)([\w./-]*(?:` + secretWord + `)[\w./-]*\\?["']?\s*[=:]\s*)(` + quoted +
+		`|[^\s,;"'\\]+)`)
 	drbdSecret  = regexp.MustCompile(`(?i)(shared-secret\s+)("(?:[^"\\]|\\.)*"|[^\s;]+)`)
 	urlPassword = regexp.MustCompile(`(://[^/\s:@"']*:)[^/\s@"']+@`)
 	bearer      = regexp.MustCompile(`(?i)(\b(?:bearer|basic)\s+)[\w+/=.~-]{8,}`)

@@ -7,26 +7,41 @@ import (
 
 func TestText(t *testing.T) {
 	for _, text := range []string{
-		`passphrase = "GEHEIM"`, `password = 'GEHEIM'`, "key_password=GEHEIM", `shared-secret "GEHEIM";`, "shared-secret   GEHEIM;",
-		`{"secret_key":"GEHEIM"}`, `{"Passphrase": "a \"GEHEIM\" b"}`, "connection_url = \"postgres://me:GEHEIM@host/db\"",
+		`passphrase = "GEHEIM"`, `password = 'GEHEIM'`, "key_password=GEHEIM", `shared-secret "GEHEIM";`,
+		"shared-secret   GEHEIM;",
+		`{"secret_key":"GEHEIM"}`, `{"Passphrase": "a \"GEHEIM\" b"}`,
+		"connection_url = \"postgres://me:GEHEIM@host/db\"",
 		`start = ["ocf:heartbeat:iSCSITarget t incoming_username=u incoming_password=GEHEIM"]`,
 		`start = ["ocf:heartbeat:iSCSITarget t incoming_password=\"a GEHEIM\" x=1"]`,
-		"-----BEGIN EC " + "PRIVATE KEY-----\nGEHEIM\n-----END EC " + "PRIVATE KEY-----", "-----BEGIN " + "PRIVATE KEY-----\nGEHEIM cut off",
-		"Authorization: Bearer GEHEIMGEHEIM", "password = \"\"\"a\nGEHEIM\"\"\"", "DrbdOptions/Net/shared-secret: GEHEIM",
+		"-----BEGIN EC " + "PRIVATE KEY-----\nGEHEIM\n-----END EC " + "PRIVATE KEY-----",
+		"-----BEGIN " + "PRIVATE KEY-----\nGEHEIM cut off",
+		"Authorization: Bearer GEHEIMGEHEIM", "password = \"\"\"a\nGEHEIM\"\"\"",
+		"DrbdOptions/Net/shared-secret: GEHEIM",
 	} {
 		if got := string(Text([]byte(text))); strings.Contains(got, "GEHEIM") {
 			t.Errorf("%s\nstill contains its secret: %s", text, got)
 		}
 	}
-	const plain = "resource web {\n    net { cram-hmac-alg sha1; verify-alg crc32c; }\n    volume 0 { device minor 1000; }\n}\n"
+	const plain = "resource web {\n    net { cram-hmac-alg sha1; verify-alg crc32c; }\n" +
+		"    volume 0 { device minor 1000; }\n}\n"
 	if got := string(Text([]byte(plain))); got != plain {
 		t.Errorf("text without secrets was changed: %s", got)
 	}
 }
 
 func TestJSON(t *testing.T) {
-	got, err := JSON(map[string]any{"Secret": "GEHEIM", "FormerKey": "GEHEIM", "Props": map[string]string{"Aux/password": "GEHEIM", "Aux/site": "a", "Aux/API-Key-1": "GEHEIM", "ſecret": "GEHEIM", "CryptHash": "GEHEIM"},
-		"Crypt": map[string][]byte{"Salt": []byte("GEHEIM")}})
+	got, err := JSON(map[string]any{
+		"Secret":    "GEHEIM",
+		"FormerKey": "GEHEIM",
+		"Props": map[string]string{
+			"Aux/password":  "GEHEIM",
+			"Aux/site":      "a",
+			"Aux/API-Key-1": "GEHEIM",
+			"ſecret":        "GEHEIM",
+			"CryptHash":     "GEHEIM",
+		},
+		"Crypt": map[string][]byte{"Salt": []byte("GEHEIM")},
+	})
 	leaked := strings.Contains(string(got), "GEHEIM") || strings.Contains(string(got), "R0VIRUlN") // plain or base64
 	if err != nil || leaked || !strings.Contains(string(got), `"Aux/site": "a"`) {
 		t.Errorf("%v %s", err, got)

@@ -6,7 +6,10 @@ import (
 )
 
 func TestMerge(t *testing.T) {
-	vcs := []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.time", Value: "2026-01-02T03:04:05Z"}}
+	vcs := []debug.BuildSetting{{
+		Key:   "vcs.revision",
+		Value: "0123456789abcdef",
+	}, {Key: "vcs.time", Value: "2026-01-02T03:04:05Z"}}
 	tests := map[string]struct {
 		linker Info
 		build  debug.BuildInfo

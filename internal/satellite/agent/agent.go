@@ -115,9 +115,22 @@ func (it *workItem) stopTimer() {
 
 // New returns an agent. Call Run to start it.
 func New(cfg Config) *Agent {
-	a := &Agent{cfg: cfg, attachOnly: cfg.AttachOnly, byKind: map[v1.ProviderKind]*scanner{},
-		layers: map[v1.LayerType]scannedLayer{}, pools: map[string]link.Pool{}, poolFailures: map[string]poolFailure{},
-		items: map[string]*workItem{}, wake: make(chan struct{}, 1), out: newOutbox(), errorReporter: errorReporter{node: cfg.Node, version: cfg.Version}, lifecycle: newLifecycle(), groups: map[string]*snapshotGroup{}, snapshotSteps: map[string]int{}, transfers: newTransferSet()}
+	a := &Agent{
+		cfg:           cfg,
+		attachOnly:    cfg.AttachOnly,
+		byKind:        map[v1.ProviderKind]*scanner{},
+		layers:        map[v1.LayerType]scannedLayer{},
+		pools:         map[string]link.Pool{},
+		poolFailures:  map[string]poolFailure{},
+		items:         map[string]*workItem{},
+		wake:          make(chan struct{}, 1),
+		out:           newOutbox(),
+		errorReporter: errorReporter{node: cfg.Node, version: cfg.Version},
+		lifecycle:     newLifecycle(),
+		groups:        map[string]*snapshotGroup{},
+		snapshotSteps: map[string]int{},
+		transfers:     newTransferSet(),
+	}
 	for _, p := range cfg.Providers {
 		s := newScanner(providerScanFunc(p, cfg.Host), a.lifecycle)
 		s.provider, s.report = p, a.reportPools
@@ -372,7 +385,13 @@ func (a *Agent) poolList() []provider.Pool {
 func providerPools(pools map[string]link.Pool) []provider.Pool {
 	out := make([]provider.Pool, 0, len(pools))
 	for _, p := range pools {
-		out = append(out, provider.Pool{Name: p.Name, Kind: p.Kind, Backing: p.Backing, Props: p.Props, Remote: p.Remote})
+		out = append(out, provider.Pool{
+			Name:    p.Name,
+			Kind:    p.Kind,
+			Backing: p.Backing,
+			Props:   p.Props,
+			Remote:  p.Remote,
+		})
 	}
 	slices.SortFunc(out, func(x, y provider.Pool) int {
 		if x.Name < y.Name {

@@ -35,7 +35,12 @@ func startAgent(t *testing.T) (*Agent, *simhost.Machine) {
 	t.Helper()
 	m := simhost.NewMachine("n1")
 	m.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 30})
-	a := New(Config{Host: slowHost{m.Process()}, Providers: []provider.Provider{file.New()}, Log: slog.New(slog.DiscardHandler), Workers: 2})
+	a := New(Config{
+		Host:      slowHost{m.Process()},
+		Providers: []provider.Provider{file.New()},
+		Log:       slog.New(slog.DiscardHandler),
+		Workers:   2,
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(ctx) })
@@ -52,8 +57,14 @@ func apply(t *testing.T, a *Agent, set link.Set) {
 }
 
 func replica(uuid, fingerprint string, remove bool) link.Resource {
-	return link.Resource{Name: "r", UUID: uuid, Fingerprint: fingerprint, Stack: []v1.LayerType{v1.LayerTypeStorage}, Delete: remove,
-		Volumes: []link.Volume{{Number: 0, UUID: uuid, Pool: "p", SizeKiB: 4096, Create: true, Delete: remove}}}
+	return link.Resource{
+		Name:        "r",
+		UUID:        uuid,
+		Fingerprint: fingerprint,
+		Stack:       []v1.LayerType{v1.LayerTypeStorage},
+		Delete:      remove,
+		Volumes:     []link.Volume{{Number: 0, UUID: uuid, Pool: "p", SizeKiB: 4096, Create: true, Delete: remove}},
+	}
 }
 
 func testPools() []link.Pool {

@@ -143,7 +143,8 @@ func (a *Agent) poolsChanged() {
 }
 
 func unsupportedKind(kind v1.ProviderKind) *apierror.Error {
-	return apierror.New(v1.FailSatelliteDoesNotSupportProvider, "This satellite does not support %s storage pools.", kind).
+	return apierror.New(v1.FailSatelliteDoesNotSupportProvider, "This satellite does not support %s storage pools.",
+		kind).
 		Fix("Use a kind that 'node info' shows as supported.")
 }
 

@@ -27,7 +27,8 @@ func TestBusyDeviceGracePeriod(t *testing.T) {
 		for _, s := range []struct {
 			after    time.Duration
 			progress string
-		}{{time.Second, progressWorking}, {3 * time.Second, progressWorking}, {4 * time.Second, progressFailed}, {time.Minute, progressFailed}} {
+		}{{time.Second, progressWorking}, {3 * time.Second, progressWorking}, {4 * time.Second, progressFailed},
+			{time.Minute, progressFailed}} {
 			time.Sleep(s.after)
 			synctest.Wait()
 			got := lastReport(a)

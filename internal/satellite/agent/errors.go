@@ -54,8 +54,17 @@ func (r *errorReporter) report(name, operation string, p *v1.ApiCallRc, now time
 	r.recent = append(r.recent, now)
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(r.node))
-	rep = link.ErrorReport{ID: fmt.Sprintf("%08X-%05X-%06d", r.startTime, h.Sum32()&0xFFFFF, r.next), TimeMS: now.UnixMilli(), Version: r.version,
-		Operation: operation, Resource: name, Message: truncate(p.Message), Cause: truncate(p.Cause), Correction: truncate(p.Correction), Details: truncate(p.Details)}
+	rep = link.ErrorReport{
+		ID:         fmt.Sprintf("%08X-%05X-%06d", r.startTime, h.Sum32()&0xFFFFF, r.next),
+		TimeMS:     now.UnixMilli(),
+		Version:    r.version,
+		Operation:  operation,
+		Resource:   name,
+		Message:    truncate(p.Message),
+		Cause:      truncate(p.Cause),
+		Correction: truncate(p.Correction),
+		Details:    truncate(p.Details),
+	}
 	r.next++
 	return rep, true
 }

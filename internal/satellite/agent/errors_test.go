@@ -10,7 +10,11 @@ import (
 )
 
 func failedReport(message string, code v1.Code) *link.ResourceReport {
-	return &link.ResourceReport{Name: "web", Progress: progressFailed, Problem: &v1.ApiCallRc{RetCode: code, Message: message, Cause: "why"}}
+	return &link.ResourceReport{
+		Name:     "web",
+		Progress: progressFailed,
+		Problem:  &v1.ApiCallRc{RetCode: code, Message: message, Cause: "why"},
+	}
 }
 
 // TestErrorReports checks that an unchanged failure creates one report, which the problem refers to. Problems
@@ -51,7 +55,8 @@ func TestErrorReportsAreBounded(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	seen := map[string]bool{}
 	for i := range 100 {
-		rep, ok := b.report("web", "work", &v1.ApiCallRc{Message: strings.Repeat("x", 1<<20)}, now.Add(time.Duration(i)*time.Second))
+		rep, ok := b.report("web", "work", &v1.ApiCallRc{Message: strings.Repeat("x", 1<<20)},
+			now.Add(time.Duration(i)*time.Second))
 		invalid := ok && (len(rep.Message) > maxText+10 || seen[rep.ID])
 		if ok != (i < errorBurst) || invalid {
 			t.Fatalf("report %d: created %v, %d bytes, id %s", i, ok, len(rep.Message), rep.ID)

@@ -16,7 +16,8 @@ const maxExtents = 1 << 16
 // resource is running on this node, because it would deactivate the backup's devices.
 func (a *Agent) Extents(ctx context.Context, req link.ExtentsRequest) (v1.SnapshotExtents, error) {
 	if a.isTransferring(req.Resource) {
-		return v1.SnapshotExtents{}, apierror.New(v1.FailInUse, "The snapshots of resource '%s' are being read.", req.Resource).
+		return v1.SnapshotExtents{}, apierror.New(v1.FailInUse, "The snapshots of resource '%s' are being read.",
+			req.Resource).
 			Because("a backup is in progress").Fix("Try again when the backup has finished.")
 	}
 	t := &transfer{a: a, job: link.ShipJob{Resource: req.Resource, Snapshot: req.Snapshot}}

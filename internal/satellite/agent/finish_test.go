@@ -36,7 +36,11 @@ func TestFinishedOncePerInstruction(t *testing.T) {
 		top := &fakeLayer{kind: v1.LayerTypeDrbd}
 		a, _ := startStackedAgent(t, top, &fakeLayer{kind: v1.LayerTypeLuks})
 		a.cfg.Finishers = []layer.Finisher{recordingFinisher{&calls}}
-		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{stackedReplica("plain", false)}})
+		apply(t, a, link.Set{
+			Full:      true,
+			Pools:     testPools(),
+			Resources: []link.Resource{stackedReplica("plain", false)},
+		})
 		for _, fingerprint := range []string{"plain", "limited", "plain"} {
 			apply(t, a, link.Set{Resources: []link.Resource{stackedReplica(fingerprint, false)}})
 			time.Sleep(time.Minute)
@@ -61,8 +65,11 @@ func (s *loopingLayer) Plan(in layer.Input) (layer.Output, error) {
 	if err == nil && len(out.Steps) == 0 {
 		s.steps++
 		s.emitEvent(in.Resource.Name)
-		out.Steps = append(out.Steps, layer.Step{Step: provider.Step{Why: "ineffective step", Effect: provider.EffectCreate,
-			Write: &hostio.File{Path: s.path(in.Resource), Data: []byte("x")}}})
+		out.Steps = append(out.Steps, layer.Step{Step: provider.Step{
+			Why:    "ineffective step",
+			Effect: provider.EffectCreate,
+			Write:  &hostio.File{Path: s.path(in.Resource), Data: []byte("x")},
+		}})
 	}
 	return out, err
 }
@@ -75,8 +82,13 @@ func TestNonConvergingStepsBackOff(t *testing.T) {
 		m := simhost.NewMachine("n1")
 		m.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 30})
 		m.MakeDir("/state")
-		a := New(Config{Host: m.Process(), Providers: []provider.Provider{file.New()},
-			Layers: []layer.Layer{top, &fakeLayer{kind: v1.LayerTypeLuks}}, Log: slog.New(slog.DiscardHandler), Workers: 2})
+		a := New(Config{
+			Host:      m.Process(),
+			Providers: []provider.Provider{file.New()},
+			Layers:    []layer.Layer{top, &fakeLayer{kind: v1.LayerTypeLuks}},
+			Log:       slog.New(slog.DiscardHandler),
+			Workers:   2,
+		})
 		ctx, cancel := context.WithCancel(context.Background())
 		var wg sync.WaitGroup
 		wg.Go(func() { a.Run(ctx) })

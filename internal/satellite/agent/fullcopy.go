@@ -60,8 +60,10 @@ func (a *Agent) checkSourcesUnchanged(ctx context.Context, g *snapshotGroup) err
 		}
 		if now != c.writes {
 			return apierror.New(v1.FailInUse, "The snapshot was not taken.").
-				Because("%s was written to while it was being copied, so the copy would mix old and new data", c.device).
-				Fix("Stop the application that uses the volume and run the command again. Alternatively, use storage whose snapshots share blocks: btrfs, XFS with reflink=1, or another kind of pool.")
+				Because("%s was written to while it was being copied, so the copy would mix old and new data",
+					c.device).
+				Fix("Stop the application that uses the volume and run the command again. Alternatively, " +
+					"use storage whose snapshots share blocks: btrfs, XFS with reflink=1, or another kind of pool.")
 		}
 	}
 	return nil

@@ -107,7 +107,9 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 			continue // this node only suspends I/O
 		}
 		// Problems with other snapshots must not prevent this snapshot.
-		spec.Snapshots = slices.DeleteFunc(slices.Clone(spec.Snapshots), func(s link.Snapshot) bool { return s.Group != c.Group })
+		spec.Snapshots = slices.DeleteFunc(slices.Clone(spec.Snapshots), func(s link.Snapshot) bool {
+			return s.Group != c.Group
+		})
 		v := a.observeFor(ctx, spec, pools, a.requireFreshScans(spec, pools))
 		w := &planner{a: a, ctx: ctx, spec: spec, view: v, group: c.Group}
 		if p := w.snapshots(resource); p.err != nil {
@@ -139,7 +141,9 @@ func (a *Agent) prepareGroup(ctx context.Context, c link.SnapshotRequest) (link.
 func groupSteps(steps []plannedStep, spec link.Resource, group string) []plannedStep {
 	return slices.DeleteFunc(slices.Clone(steps), func(st plannedStep) bool {
 		return !slices.ContainsFunc(spec.Snapshots, func(s link.Snapshot) bool {
-			return s.Group == group && slices.ContainsFunc(s.Volumes, func(v link.SnapshotVolume) bool { return v.UUID == st.snapshot })
+			return s.Group == group && slices.ContainsFunc(s.Volumes, func(v link.SnapshotVolume) bool {
+				return v.UUID == st.snapshot
+			})
 		})
 	})
 }
@@ -170,7 +174,8 @@ func (a *Agent) suspendGroup(ctx context.Context, c link.SnapshotRequest) (link.
 		stop, err := a.cfg.Guard(limit, g.resume)
 		if err != nil {
 			return empty, apierror.New(v1.FailUnknownError, "Cannot suspend I/O for the snapshot.").
-				Because("cannot start the watchdog that resumes I/O if the satellite dies: %v", err).Fix("Fix the cause on the node and run the command again.")
+				Because("cannot start the watchdog that resumes I/O if the satellite dies: %v", err).
+				Fix("Fix the cause on the node and run the command again.")
 		}
 		a.mu.Lock()
 		g.stopGuard = sync.OnceFunc(stop)
@@ -221,7 +226,9 @@ func (a *Agent) startTimers(g *snapshotGroup, c link.SnapshotRequest, since time
 		g.heartbeatTimeout = limit
 	}
 	g.limitTimer = time.AfterFunc(limit-time.Since(since), func() { a.expire(c.Group, "time limit exceeded") })
-	g.heartbeatTimer = time.AfterFunc(g.heartbeatTimeout, func() { a.expire(c.Group, "no heartbeat from the controller") })
+	g.heartbeatTimer = time.AfterFunc(g.heartbeatTimeout, func() {
+		a.expire(c.Group, "no heartbeat from the controller")
+	})
 }
 
 // heartbeat records that the controller is still alive.
@@ -459,8 +466,10 @@ func (a *Agent) resumeIO(ctx context.Context, g *snapshotGroup) error {
 		stopGuard()
 	}
 	if thawErr != nil {
-		return apierror.New(v1.FailUnknownError, "A file system may still be frozen on this node.").Because("%v", thawErr).
-			Fix("The satellite thaws it when its device accepts writes. Otherwise run 'fsfreeze --unfreeze' on its mount point.")
+		return apierror.New(v1.FailUnknownError, "A file system may still be frozen on this node.").
+			Because("%v", thawErr).
+			Fix("The satellite thaws it when its device accepts writes. " +
+				"Otherwise run 'fsfreeze --unfreeze' on its mount point.")
 	}
 	return nil
 }

@@ -18,7 +18,12 @@ func (w *planner) observedStorage(vols []link.Volume) map[int]layer.Device {
 		var d layer.Device
 		if !w.isInitiator() {
 			var known bool
-			if d, known = w.observedDevice(poolDevice{volume: v.Number, pool: v.Pool, uuid: v.UUID, remove: true}); !known {
+			if d, known = w.observedDevice(poolDevice{
+				volume: v.Number,
+				pool:   v.Pool,
+				uuid:   v.UUID,
+				remove: true,
+			}); !known {
 				continue
 			}
 		}
@@ -93,7 +98,15 @@ func (w *planner) drain(volumes layer.Goals) *resourcePlan {
 		v.Parts = parts
 		spec.Volumes = append(spec.Volumes, v)
 	}
-	drainer := &planner{a: w.a, ctx: w.ctx, spec: spec, view: w.view, completed: w.completed, preview: w.preview, skipFinishers: true}
+	drainer := &planner{
+		a:             w.a,
+		ctx:           w.ctx,
+		spec:          spec,
+		view:          w.view,
+		completed:     w.completed,
+		preview:       w.preview,
+		skipFinishers: true,
+	}
 	p := drainer.planStack()
 	p.spec, p.completed, p.steps = w.spec, nil, append(p.steps, w.plan.steps...)
 	p.waiting = append(p.waiting, "The cache must be flushed to the NVMe target before it is removed.")

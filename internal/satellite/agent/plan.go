@@ -47,7 +47,7 @@ func (p *resourcePlan) restrictToAttach() {
 	var keep []plannedStep
 	for _, s := range p.steps {
 		// Above the storage layer, a modification changes only configuration.
-		if s.Effect == provider.EffectAttach || s.Effect == provider.EffectModify && s.layer != v1.LayerTypeStorage {
+		if s.Effect == provider.EffectAttach || (s.Effect == provider.EffectModify && s.layer != v1.LayerTypeStorage) {
 			keep = append(keep, s)
 		}
 	}
@@ -127,11 +127,17 @@ func (a *Agent) planForgotten(set link.Set) []link.PlanStep {
 	var out []link.PlanStep
 	for _, current := range a.CurrentSet().Resources {
 		resource, isSnapshots := link.ParseInstructionName(current.Name)
-		if isSnapshots || slices.ContainsFunc(set.Resources, func(r link.Resource) bool { return r.Name == current.Name }) {
+		if isSnapshots || slices.ContainsFunc(set.Resources, func(r link.Resource) bool {
+			return r.Name == current.Name
+		}) {
 			continue
 		}
-		out = append(out, link.PlanStep{Resource: resource, Volume: -1, Reason: "the node has this resource, but the controller's database does not",
-			Effect: "it is left unchanged and is no longer managed"})
+		out = append(out, link.PlanStep{
+			Resource: resource,
+			Volume:   -1,
+			Reason:   "the node has this resource, but the controller's database does not",
+			Effect:   "it is left unchanged and is no longer managed",
+		})
 	}
 	return out
 }

@@ -62,7 +62,9 @@ type planner struct {
 }
 
 // planResource plans all volumes of a resource.
-func (a *Agent) planResource(ctx context.Context, spec link.Resource, preview bool, v view, completed map[string]bool) *resourcePlan {
+func (a *Agent) planResource(
+	ctx context.Context, spec link.Resource, preview bool, v view, completed map[string]bool,
+) *resourcePlan {
 	w := &planner{a: a, ctx: ctx, spec: spec, view: v, completed: completed, preview: preview}
 	if resource, isSnapshots := link.ParseInstructionName(spec.Name); isSnapshots {
 		return w.snapshots(resource)
@@ -120,7 +122,9 @@ func (w *planner) volumeReport(number int) link.VolumeReport {
 
 // resolveLayers looks up the layers of the stack.
 func (w *planner) resolveLayers() error {
-	if slices.ContainsFunc(w.spec.Volumes, func(v link.Volume) bool { return capability.Of(w.view.pools[v.Pool].Kind).Stack != nil }) {
+	if slices.ContainsFunc(w.spec.Volumes, func(v link.Volume) bool {
+		return capability.Of(w.view.pools[v.Pool].Kind).Stack != nil
+	}) {
 		// The volumes are not block devices on this node. Their provider does all the work.
 		w.skipFinishers = true
 		return nil
@@ -131,12 +135,16 @@ func (w *planner) resolveLayers() error {
 		}
 		l, ok := w.a.layers[kind]
 		if !ok {
-			return apierror.New(v1.FailSatelliteDoesNotSupportLayer, "This satellite does not support the %s layer of resource '%s'.", kind, w.spec.Name).
+			return apierror.New(v1.FailSatelliteDoesNotSupportLayer,
+				"This satellite does not support the %s layer of resource '%s'.", kind, w.spec.Name).
 				Fix("Use layers that 'node info' shows as supported.")
 		}
 		w.layers = append(w.layers, l)
 	}
-	if i := slices.IndexFunc(w.layers, func(l scannedLayer) bool { n, ok := l.layer.(layer.Network); return ok && n.Exports(&w.spec) }); i >= 0 {
+	if i := slices.IndexFunc(w.layers, func(l scannedLayer) bool {
+		n, ok := l.layer.(layer.Network)
+		return ok && n.Exports(&w.spec)
+	}); i >= 0 {
 		// The layers above run on the node that uses the device.
 		w.layers, w.initiatorLayers = w.layers[:i+1], w.layers[i+1:]
 	}
@@ -175,7 +183,9 @@ func (w *planner) requestGoals(goals layer.Goals) {
 
 // volumesWithGoal returns the volumes that have one of the given goals.
 func (w *planner) volumesWithGoal(goals ...layer.Goal) []link.Volume {
-	return slices.DeleteFunc(slices.Clone(w.spec.Volumes), func(v link.Volume) bool { return !slices.Contains(goals, w.goal(&v)) })
+	return slices.DeleteFunc(slices.Clone(w.spec.Volumes), func(v link.Volume) bool {
+		return !slices.Contains(goals, w.goal(&v))
+	})
 }
 
 func (w *planner) fail(err error) {
@@ -217,7 +227,14 @@ func (w *planner) finish(kept []link.Volume, top, data map[int]layer.Device) {
 		if !d.Present && !d.Planned {
 			continue
 		}
-		f := layer.FinishInput{Resource: &w.spec, Volume: &kept[i], Top: d, Data: data[v.Number], Ready: !d.NotReady, Preview: w.preview}
+		f := layer.FinishInput{
+			Resource: &w.spec,
+			Volume:   &kept[i],
+			Top:      d,
+			Data:     data[v.Number],
+			Ready:    !d.NotReady,
+			Preview:  w.preview,
+		}
 		if f.Data.Path == "" {
 			f.Data = d
 		}
@@ -250,7 +267,7 @@ func (w *planner) finishWith(fin layer.Finisher, f layer.FinishInput, rep *link.
 func (w *planner) storageUp(kept []link.Volume) map[int]layer.Device {
 	out := map[int]layer.Device{}
 	for _, v := range kept {
-		if w.spec.Diskless && w.goal(&v) == layer.GoalUp || w.isDiskless(v.Pool) {
+		if (w.spec.Diskless && w.goal(&v) == layer.GoalUp) || w.isDiskless(v.Pool) {
 			rep := w.reports[v.Number]
 			rep.UsableKiB, rep.DiskState = v.SizeKiB, "Diskless"
 			if !w.isInitiator() || len(v.Parts) == 0 {
@@ -347,10 +364,18 @@ func (w *planner) setInUse(inUse bool) {
 // layerUp plans one layer and returns the devices that it provides.
 func (w *planner) layerUp(l scannedLayer, kept []link.Volume, lower map[int]layer.Device) map[int]layer.Device {
 	kind := l.layer.Kind()
-	in := layer.Input{Resource: &w.spec, Volumes: kept, Lower: lower, MayCreate: map[int]bool{}, Goals: w.goals, LowerFailed: w.lowerFailed, Preview: w.preview}
+	in := layer.Input{
+		Resource:    &w.spec,
+		Volumes:     kept,
+		Lower:       lower,
+		MayCreate:   map[int]bool{},
+		Goals:       w.goals,
+		LowerFailed: w.lowerFailed,
+		Preview:     w.preview,
+	}
 	for _, v := range kept {
 		// A diskless replica has nothing to create, except for the parts of an initiator.
-		hasStorage := !w.spec.Diskless || w.isInitiator() && len(v.Parts) > 0
+		hasStorage := !w.spec.Diskless || (w.isInitiator() && len(v.Parts) > 0)
 		in.MayCreate[v.Number] = v.Create && hasStorage && !w.completed[layerKey(v.UUID, kind)]
 	}
 	out, err := w.planLayer(l, in)

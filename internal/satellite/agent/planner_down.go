@@ -20,7 +20,9 @@ func (w *planner) down() {
 		if slices.ContainsFunc(removing, w.mayHaveDisk) {
 			from = 0
 		}
-		removing = slices.DeleteFunc(w.layersDown(w.layers[from:], removing, entire), func(v link.Volume) bool { return w.goal(&v) != layer.GoalDestroy })
+		removing = slices.DeleteFunc(w.layersDown(w.layers[from:], removing, entire), func(v link.Volume) bool {
+			return w.goal(&v) != layer.GoalDestroy
+		})
 		w.storageDown(removing)
 	}
 	if len(dropping) > 0 {
@@ -32,7 +34,7 @@ func (w *planner) down() {
 // replica. That happens if the replica was about to lose its disk, or to get a disk while the previous disk
 // still existed.
 func (w *planner) mayHaveDisk(v link.Volume) bool {
-	return w.goal(&v) == layer.GoalDrop || !w.isInitiator() && !w.isDiskless(v.Pool)
+	return w.goal(&v) == layer.GoalDrop || (!w.isInitiator() && !w.isDiskless(v.Pool))
 }
 
 // drop removes the storage and the layers below the network layer from a replica that becomes diskless.
@@ -40,7 +42,7 @@ func (w *planner) drop(dropping []link.Volume) {
 	if !w.preview {
 		dropping = slices.DeleteFunc(dropping, func(v link.Volume) bool { return !w.released[v.Number] })
 	}
-	if len(dropping) == 0 || len(w.plan.steps) > 0 && !w.preview {
+	if len(dropping) == 0 || (len(w.plan.steps) > 0 && !w.preview) {
 		return
 	}
 	if dropping = w.layersDown(w.layers[:w.base], dropping, true); len(dropping) > 0 {
@@ -52,7 +54,15 @@ func (w *planner) drop(dropping []link.Volume) {
 // is true, no volume of the resource remains in these layers.
 func (w *planner) layersDown(layers []scannedLayer, removing []link.Volume, entire bool) []link.Volume {
 	for i, l := range slices.Backward(layers) {
-		in := layer.Input{Resource: &w.spec, Volumes: removing, Down: true, EntireResource: entire, Preview: w.preview, Released: w.releasedVolumes(l, removing), Reactivated: w.preview && w.drainLayer != ""}
+		in := layer.Input{
+			Resource:       &w.spec,
+			Volumes:        removing,
+			Down:           true,
+			EntireResource: entire,
+			Preview:        w.preview,
+			Released:       w.releasedVolumes(l, removing),
+			Reactivated:    w.preview && w.drainLayer != "",
+		}
 		if i == 0 || w.isInitiator() {
 			in.Lower = w.observedStorage(removing)
 		}
@@ -79,7 +89,9 @@ func (w *planner) layersDown(layers []scannedLayer, removing []link.Volume, enti
 		if len(out.Steps) > 0 || w.drainLayer != "" {
 			return nil
 		}
-		removing = slices.DeleteFunc(slices.Clone(removing), func(v link.Volume) bool { return !out.Released[v.Number] })
+		removing = slices.DeleteFunc(slices.Clone(removing), func(v link.Volume) bool {
+			return !out.Released[v.Number]
+		})
 		w.recordReleased(l, removing)
 		if len(removing) == 0 {
 			return nil

@@ -47,12 +47,21 @@ func (p *fakeLayer) Probe(context.Context, hostio.Host, layer.Input) (any, error
 
 func (p *fakeLayer) Plan(in layer.Input) (layer.Output, error) {
 	exists := slices.Contains(in.Observed.([]string), p.path(in.Resource))
-	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{}}
+	out := layer.Output{
+		Devices:  map[int]layer.Device{},
+		Volumes:  map[int]link.LayerReport{},
+		Released: map[int]bool{},
+		Created:  map[int]bool{},
+	}
 	step := func(s provider.Step) { out.Steps = append(out.Steps, layer.Step{Step: s}) }
 	for _, v := range in.Volumes {
 		switch low := in.Lower[v.Number]; {
 		case in.Down && exists:
-			step(provider.Step{Remove: p.path(in.Resource), Why: "take down " + string(p.kind), Effect: provider.EffectDetach})
+			step(provider.Step{
+				Remove: p.path(in.Resource),
+				Why:    "take down " + string(p.kind),
+				Effect: provider.EffectDetach,
+			})
 		case in.Down:
 			out.Released[v.Number] = true
 		case p.waitingFor != nil && p.waitingFor() != "":
@@ -62,7 +71,11 @@ func (p *fakeLayer) Plan(in layer.Input) (layer.Output, error) {
 		case !exists && !in.MayCreate[v.Number]:
 			return out, errors.New("no grant to create " + string(p.kind))
 		case !exists:
-			step(provider.Step{Write: &hostio.File{Path: p.path(in.Resource), Data: []byte("x")}, Why: "create " + string(p.kind), Effect: provider.EffectCreate})
+			step(provider.Step{
+				Write:  &hostio.File{Path: p.path(in.Resource), Data: []byte("x")},
+				Why:    "create " + string(p.kind),
+				Effect: provider.EffectCreate,
+			})
 		default:
 			d := layer.Device{Path: "/dev/" + string(p.kind), SizeKiB: low.SizeKiB - p.header, Present: true}
 			out.Devices[v.Number], out.Created[v.Number] = d, true
@@ -100,7 +113,13 @@ func startStackedAgent(t *testing.T, top, low *fakeLayer) (*Agent, *simhost.Mach
 	m := simhost.NewMachine("n1")
 	m.MountFS("/pool", simhost.FileSystem{Type: "xfs", CapacityBytes: 1 << 30})
 	m.MakeDir("/state")
-	a := New(Config{Host: m.Process(), Providers: []provider.Provider{file.New()}, Layers: []layer.Layer{top, low}, Log: slog.New(slog.DiscardHandler), Workers: 2})
+	a := New(Config{
+		Host:      m.Process(),
+		Providers: []provider.Provider{file.New()},
+		Layers:    []layer.Layer{top, low},
+		Log:       slog.New(slog.DiscardHandler),
+		Workers:   2,
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(ctx) })
@@ -118,7 +137,10 @@ func stackedReplica(fingerprint string, remove bool) link.Resource {
 // and removed from the top.
 func TestStackUpAndDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, _ := startStackedAgent(t, &fakeLayer{kind: v1.LayerTypeDrbd, header: 64}, &fakeLayer{kind: v1.LayerTypeLuks, header: 1024})
+		a, _ := startStackedAgent(t, &fakeLayer{
+			kind:   v1.LayerTypeDrbd,
+			header: 64,
+		}, &fakeLayer{kind: v1.LayerTypeLuks, header: 1024})
 		apply(t, a, link.Set{Full: true, Pools: testPools(), Resources: []link.Resource{stackedReplica("up", false)}})
 		time.Sleep(time.Minute)
 		r := lastReport(a)

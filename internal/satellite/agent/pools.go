@@ -58,7 +58,7 @@ func (a *Agent) recordPoolError(rep *link.PoolReport, err error) {
 		delete(a.poolFailures, rep.Name)
 		return
 	}
-	if _, explained := apierror.As(err); explained && !isUnexpected(rep.Problem) || a.lifecycle.ctx.Err() != nil {
+	if _, explained := apierror.As(err); (explained && !isUnexpected(rep.Problem)) || a.lifecycle.ctx.Err() != nil {
 		return // an expected error or an interrupted scan needs no report
 	}
 	current, old := poolFailure{failure: err.Error()}, a.poolFailures[rep.Name]

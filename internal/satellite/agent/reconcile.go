@@ -22,7 +22,9 @@ import (
 const maxRounds = 12
 
 // reconcile brings one resource to its desired state and returns a report of the resulting state.
-func (a *Agent) reconcile(ctx context.Context, it *workItem, spec link.Resource, generation uint64) link.ResourceReport {
+func (a *Agent) reconcile(
+	ctx context.Context, it *workItem, spec link.Resource, generation uint64,
+) link.ResourceReport {
 	a.mu.Lock()
 	forgetFinished(it.completed, spec.Fingerprint)
 	pools, attachOnly := maps.Clone(a.pools), a.attachOnly
@@ -65,7 +67,8 @@ func (a *Agent) reconcile(ctx context.Context, it *workItem, spec link.Resource,
 	}
 	// The report must include the observed state. Otherwise the controller would assume that the replica has
 	// no devices and change its decisions.
-	return p.report(progressFailed, apierror.New(v1.FailUnknownError, "Resource '%s' does not reach its desired state.", spec.Name).
+	return p.report(progressFailed, apierror.New(v1.FailUnknownError, "Resource '%s' does not reach its desired state.",
+		spec.Name).
 		Because("the same steps are required repeatedly").
 		Fix("Inspect the devices manually. The satellite keeps retrying."))
 }
@@ -80,7 +83,9 @@ func usesSharedPool(spec link.Resource, pools map[string]link.Pool) bool {
 
 // freshnessAfter returns the scans that are required after a plan has run, which are those of the layers that
 // it touched. A destructive step or a storage step may have changed anything.
-func (a *Agent) freshnessAfter(p *resourcePlan, n, fresh freshness, spec link.Resource, pools map[string]link.Pool) (freshness, freshness) {
+func (a *Agent) freshnessAfter(
+	p *resourcePlan, n, fresh freshness, spec link.Resource, pools map[string]link.Pool,
+) (freshness, freshness) {
 	touched := map[v1.LayerType]bool{}
 	for _, s := range p.steps {
 		touched[s.layer] = true
@@ -232,7 +237,8 @@ func (a *Agent) execute(ctx context.Context, name string, p *resourcePlan, outda
 		}
 		err := a.runStep(ctx, name, st)
 		if st.ContinuesAfterTimeout && ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
-			a.cfg.Log.Warn("step timed out; scanning to check its progress", "res", name, "vol", st.volume, "layer", st.layer, "reason", st.Why, "err", err)
+			a.cfg.Log.Warn("step timed out; scanning to check its progress", "res", name, "vol", st.volume, "layer",
+				st.layer, "reason", st.Why, "err", err)
 			return nil
 		}
 		if err != nil {

@@ -146,7 +146,8 @@ func (t *transfer) finish(err error) {
 	t.finished = true
 	if err != nil {
 		t.problem = toProblem(err)
-		t.a.cfg.Log.Warn("backup transfer failed", "res", t.job.Resource, "snapshot", t.job.Snapshot, "op", t.job.Kind, "err", err)
+		t.a.cfg.Log.Warn("backup transfer failed", "res", t.job.Resource, "snapshot", t.job.Snapshot, "op",
+			t.job.Kind, "err", err)
 	}
 	t.cancel()
 }
@@ -160,8 +161,17 @@ func (t *transfer) isFinished() bool {
 func (t *transfer) report() link.ShipReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return link.ShipReport{ID: t.job.ID, Done: t.finished && t.problem == nil, Problem: t.problem, Volumes: slices.Clone(t.volumes), Offer: t.offer, Ports: t.ports,
-		TotalKiB: t.totalBytes.Load() / 1024, ReadKiB: t.readBytes.Load() / 1024, TransferredKiB: t.transferredBytes.Load() / 1024}
+	return link.ShipReport{
+		ID:             t.job.ID,
+		Done:           t.finished && t.problem == nil,
+		Problem:        t.problem,
+		Volumes:        slices.Clone(t.volumes),
+		Offer:          t.offer,
+		Ports:          t.ports,
+		TotalKiB:       t.totalBytes.Load() / 1024,
+		ReadKiB:        t.readBytes.Load() / 1024,
+		TransferredKiB: t.transferredBytes.Load() / 1024,
+	}
 }
 
 // run transfers the volumes sequentially, because one volume is enough to saturate the network.
@@ -170,7 +180,8 @@ func (t *transfer) run(ctx context.Context) error {
 		return t.offerVolumes(ctx)
 	}
 	if t.a.cfg.Remote == nil {
-		return apierror.New(v1.FailImplError, "This satellite cannot access remotes.").Because("it was built without support for remotes").Fix("Use another node.")
+		return apierror.New(v1.FailImplError, "This satellite cannot access remotes.").
+			Because("it was built without support for remotes").Fix("Use another node.")
 	}
 	var err error
 	if t.store, err = t.a.cfg.Remote(t.job.Remote); err != nil {

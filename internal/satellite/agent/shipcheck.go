@@ -38,7 +38,8 @@ func (t *transfer) checkFileSystem(ctx context.Context, volume int, path string)
 	// Without --usages, DRBD's metadata at the end of the volume hides the file system. An external journal
 	// adds a second output line, so fsckCommand does not match such a file system, which cannot be checked on
 	// its own.
-	r, err := t.a.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value", "--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
+	r, err := t.a.cfg.Host.Run(ctx, hostio.Command("blkid", "--probe", "--usages", "filesystem", "--output", "value",
+		"--match-tag", "TYPE", "--match-tag", "EXT_JOURNAL", path))
 	if err != nil {
 		return "", fmt.Errorf("probe for a file system on volume %d: %w", volume, err)
 	}
@@ -56,7 +57,8 @@ func (t *transfer) checkFileSystem(ctx context.Context, volume int, path string)
 	case r.ExitCode > maxOKCode:
 		return "", apierror.New(v1.FailUnknownError, "The file system of volume %d is corrupt in the backup.", volume).
 			Because("%s exited with %d: %.500s", argv[0], r.ExitCode, output).
-			Fix("Check the original volume and create a new backup.").Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
+			Fix("Check the original volume and create a new backup.").
+			Ref(link.RefDamagedFileSystem, strconv.Itoa(volume))
 	}
 	return kind, nil
 }

@@ -18,7 +18,8 @@ func (t *transfer) extents(ctx context.Context, snap, base sourceSnapshot) ([]sh
 		if err == nil {
 			return clipExtents(got, snap.disk.Size()), nil
 		}
-		t.a.cfg.Log.Warn("cannot get the allocated ranges of a snapshot; reading all of it", "res", t.job.Resource, "err", err)
+		t.a.cfg.Log.Warn("cannot get the allocated ranges of a snapshot; reading all of it", "res",
+			t.job.Resource, "err", err)
 	}
 	if sharer, ok := snap.disk.(hostio.BlockSharer); ok && base.disk != nil {
 		if got, err := sharer.Unshared(base.disk); err == nil {

@@ -19,7 +19,10 @@ func (t *transfer) native(ctx context.Context, snap, base sourceSnapshot) (*ship
 	if err != nil || cmd == nil {
 		return nil, err
 	}
-	return &shipping.Native{Bytes: bytes, Open: func(ctx context.Context) (io.ReadCloser, error) { return t.a.cfg.Disks.OpenOutput(ctx, *cmd) }}, nil
+	return &shipping.Native{
+		Bytes: bytes,
+		Open:  func(ctx context.Context) (io.ReadCloser, error) { return t.a.cfg.Disks.OpenOutput(ctx, *cmd) },
+	}, nil
 }
 
 // nativeKiB returns the amount of data that restoring a snapshot from a native stream writes.

@@ -15,7 +15,8 @@ import (
 // offerVolumes serves the volumes of a snapshot to a node of another cluster until the transfer ends.
 func (t *transfer) offerVolumes(ctx context.Context) (err error) {
 	if t.a.cfg.Offer == nil {
-		return apierror.New(v1.FailImplError, "This satellite cannot serve volumes to other clusters.").Because("it was built without support for that").Fix("Use another node.")
+		return apierror.New(v1.FailImplError, "This satellite cannot serve volumes to other clusters.").
+			Because("it was built without support for that").Fix("Use another node.")
 	}
 	streams := map[string]*shipping.Stream{}
 	for _, v := range t.job.Volumes {
@@ -65,7 +66,8 @@ func (t *transfer) deliverAll(ctx context.Context, to link.Delivery, streams map
 	for key, s := range streams {
 		port, ok := to.Ports[key]
 		if !ok {
-			return apierror.New(v1.FailInvalidRequest, "The target cluster does not expect all volumes.").Because("it returned no port for '%s'", key).Fix("Ship the resource again.")
+			return apierror.New(v1.FailInvalidRequest, "The target cluster does not expect all volumes.").
+				Because("it returned no port for '%s'", key).Fix("Ship the resource again.")
 		}
 		g.Go(func() error { return t.a.cfg.Deliver(ctx, to.Host, port, s) })
 	}

@@ -52,8 +52,12 @@ func (d downloadProgress) bytes(v link.ShipVolume) (n int64) {
 // resumeAt returns the position at which a download resumes. Saved progress is valid only if the device is
 // the same and unmodified. The file system check of a restore test writes to it, and an incremental download
 // starts from a new copy of its base.
-func (t *transfer) resumeAt(ctx context.Context, v link.ShipVolume, d shipDevice, access provider.Access) (downloadProgress, error) {
-	isNewDevice := d.have == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool { return s.Effect == provider.EffectCreate })
+func (t *transfer) resumeAt(
+	ctx context.Context, v link.ShipVolume, d shipDevice, access provider.Access,
+) (downloadProgress, error) {
+	isNewDevice := d.have == nil || slices.ContainsFunc(access.Open, func(s provider.Step) bool {
+		return s.Effect == provider.EffectCreate
+	})
 	resumable := !t.job.Check && v.BaseUUID == "" && access.UnzeroedChunk == 0
 	if !isNewDevice && resumable {
 		return loadProgress[downloadProgress](ctx, t, v), nil
@@ -109,7 +113,8 @@ func loadProgress[P any](ctx context.Context, t *transfer, v link.ShipVolume) P 
 		err = json.Unmarshal(data, &p)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		t.a.cfg.Log.Warn("cannot read the progress of a transfer; starting from the beginning", "res", t.job.Resource, "err", err)
+		t.a.cfg.Log.Warn("cannot read the progress of a transfer; starting from the beginning", "res",
+			t.job.Resource, "err", err)
 		return zero
 	}
 	return p
@@ -123,7 +128,9 @@ func (a *Agent) sweepProgress(jobs []link.ShipJob) {
 	for _, prefix := range []string{string(link.ShipUpload) + "-", string(link.ShipDownload) + "-"} {
 		files, err := a.cfg.Host.Glob(a.lifecycle.ctx, path.Join(a.cfg.StateDir, prefix+"*.json"))
 		for _, f := range files {
-			if err == nil && !slices.ContainsFunc(jobs, func(j link.ShipJob) bool { return strings.HasPrefix(path.Base(f), prefix+fileID(j)) }) {
+			if err == nil && !slices.ContainsFunc(jobs, func(j link.ShipJob) bool {
+				return strings.HasPrefix(path.Base(f), prefix+fileID(j))
+			}) {
 				err = a.cfg.Host.Remove(a.lifecycle.ctx, f)
 			}
 		}
@@ -134,7 +141,7 @@ func (a *Agent) sweepProgress(jobs []link.ShipJob) {
 }
 
 func (a *Agent) removeProgress(job link.ShipJob) {
-	if a.cfg.StateDir == "" || job.Kind != link.ShipUpload && job.Kind != link.ShipDownload {
+	if a.cfg.StateDir == "" || (job.Kind != link.ShipUpload && job.Kind != link.ShipDownload) {
 		return
 	}
 	for _, v := range slices.Backward(job.Volumes) {

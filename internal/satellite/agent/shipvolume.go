@@ -26,31 +26,49 @@ type shipDevice struct {
 
 // find scans the storage for the device of a snapshot.
 func (t *transfer) find(ctx context.Context, v link.ShipVolume, snapshot, uuid string) (d shipDevice, err error) {
-	spec := link.Resource{Name: link.SnapshotsOf(t.job.Resource), Snapshots: []link.Snapshot{{Volumes: []link.SnapshotVolume{{Pool: v.Pool}}}}}
+	spec := link.Resource{
+		Name:      link.SnapshotsOf(t.job.Resource),
+		Snapshots: []link.Snapshot{{Volumes: []link.SnapshotVolume{{Pool: v.Pool}}}},
+	}
 	t.a.mu.Lock()
 	pools := maps.Clone(t.a.pools)
 	t.a.mu.Unlock()
-	planning := &planner{a: t.a, ctx: ctx, spec: spec, view: t.a.observeFor(ctx, spec, pools, t.a.requireFreshScans(spec, pools))}
+	planning := &planner{
+		a:    t.a,
+		ctx:  ctx,
+		spec: spec,
+		view: t.a.observeFor(ctx, spec, pools, t.a.requireFreshScans(spec, pools)),
+	}
 	pool, prov, obs, err := planning.poolOf(poolDevice{volume: v.Number, suffix: v.Suffix, pool: v.Pool})
 	if err != nil {
 		return d, err
 	}
 	shipper, ok := prov.(provider.Shipper)
 	if !ok {
-		return d, apierror.New(v1.FailSnapshotsNotSupported, "Snapshots in storage pool '%s' cannot be shipped.", pool.Name).
-			Because("the pool is of kind %s", pool.Kind).Fix("Use a pool of kind %s.", capability.Names(capability.Shippable|capability.Thin)).Ref("StorPool", pool.Name)
+		return d, apierror.New(v1.FailSnapshotsNotSupported, "Snapshots in storage pool '%s' cannot be shipped.",
+			pool.Name).
+			Because("the pool is of kind %s", pool.Kind).Fix("Use a pool of kind %s.",
+			capability.Names(capability.Shippable|capability.Thin)).Ref("StorPool", pool.Name)
 	}
 	name := shipper.SnapshotName(StorageName(t.job.Resource, v.Suffix, v.Number), snapshot)
-	return shipDevice{shipper: shipper, pool: pool, state: obs.Pools[pool.Name], snap: provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
-		have: findDevice(obs, pool.Name, name)}, nil
+	return shipDevice{
+		shipper: shipper,
+		pool:    pool,
+		state:   obs.Pools[pool.Name],
+		snap:    provider.Volume{UUID: uuid, Name: name, SizeKiB: max(v.SizeKiB, 1)},
+		have:    findDevice(obs, pool.Name, name),
+	}, nil
 }
 
 // open opens the contents of a snapshot. The caller must call the returned function to close it, which also
 // finalizes a snapshot that was written.
-func (t *transfer) open(ctx context.Context, d shipDevice, access provider.Access, write bool) (hostio.Disk, func(complete bool) error, error) {
+func (t *transfer) open(
+	ctx context.Context, d shipDevice, access provider.Access, write bool,
+) (hostio.Disk, func(complete bool) error, error) {
 	disks := t.a.cfg.Disks
 	if disks == nil {
-		return nil, nil, apierror.New(v1.FailImplError, "This satellite cannot read its volumes.").Fix("Report this as a bug.")
+		return nil, nil, apierror.New(v1.FailImplError, "This satellite cannot read its volumes.").
+			Fix("Report this as a bug.")
 	}
 	if err := t.runSteps(ctx, d, access.Open); err != nil {
 		return nil, nil, err
@@ -58,7 +76,8 @@ func (t *transfer) open(ctx context.Context, d shipDevice, access provider.Acces
 	disk, err := disks.OpenDisk(ctx, access.Path, write)
 	if err == nil && !write && disk.Size() < d.have.SizeKiB<<10 {
 		// The missing part would be restored as zeros, and no checksum would show it.
-		err = errors.Join(fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.have.SizeKiB), disk.Close())
+		err = errors.Join(fmt.Errorf("%s has %d KiB instead of %d KiB", access.Path, disk.Size()>>10, d.have.SizeKiB),
+			disk.Close())
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, t.runSteps(context.WithoutCancel(ctx), d, access.Close))
@@ -69,7 +88,7 @@ func (t *transfer) open(ctx context.Context, d shipDevice, access provider.Acces
 				return errors.Join(fmt.Errorf("sync %s: %w", access.Path, err), disk.Close())
 			}
 		}
-		if err := disk.Close(); err != nil || !complete && write {
+		if err := disk.Close(); err != nil || (!complete && write) {
 			return err
 		}
 		return t.runSteps(context.WithoutCancel(ctx), d, access.Close)
@@ -92,7 +111,12 @@ func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 		return rep, err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	s := shipping.Sender{Store: t.store, Save: progressSaver[shipping.Progress](ctx, t, v, nil), OnRead: func(n int64) { t.readBytes.Add(n) }, OnSent: func(n int64) { t.throttle(ctx, n) }}
+	s := shipping.Sender{
+		Store:  t.store,
+		Save:   progressSaver[shipping.Progress](ctx, t, v, nil),
+		OnRead: func(n int64) { t.readBytes.Add(n) },
+		OnSent: func(n int64) { t.throttle(ctx, n) },
+	}
 	sent, err := s.Send(ctx, v.Objects[0].Key, src, loadProgress[shipping.Progress](ctx, t, v))
 	if err != nil {
 		return rep, err
@@ -106,7 +130,9 @@ func (t *transfer) upload(ctx context.Context, v link.ShipVolume) (rep link.Ship
 
 // source opens a snapshot volume for sending and, for an incremental transfer, its base snapshot. done closes
 // both.
-func (t *transfer) source(ctx context.Context, v link.ShipVolume) (src shipping.Source, rep link.ShipVolumeReport, done func() error, err error) {
+func (t *transfer) source(
+	ctx context.Context, v link.ShipVolume,
+) (src shipping.Source, rep link.ShipVolumeReport, done func() error, err error) {
 	snap, base, err := t.findWithBase(ctx, v)
 	if err != nil {
 		return src, rep, nil, err
@@ -116,7 +142,12 @@ func (t *transfer) source(ctx context.Context, v link.ShipVolume) (src shipping.
 		src, done, err = t.openBlocks(ctx, snap, base)
 	}
 	t.totalBytes.Add(src.Bytes())
-	rep = link.ShipVolumeReport{Number: v.Number, Suffix: v.Suffix, SizeKiB: snap.have.SizeKiB, AllocatedKiB: snap.have.AllocatedKiB}
+	rep = link.ShipVolumeReport{
+		Number:       v.Number,
+		Suffix:       v.Suffix,
+		SizeKiB:      snap.have.SizeKiB,
+		AllocatedKiB: snap.have.AllocatedKiB,
+	}
 	if err == nil && src.Native != nil {
 		// The size that ZFS reports for a snapshot excludes the blocks that it shares with its volume.
 		rep.AllocatedKiB, err = t.nativeKiB(ctx, snap)
@@ -125,7 +156,9 @@ func (t *transfer) source(ctx context.Context, v link.ShipVolume) (src shipping.
 }
 
 // openBlocks opens the devices of a snapshot and of its base, if it has a base. done closes them.
-func (t *transfer) openBlocks(ctx context.Context, snap, base sourceSnapshot) (src shipping.Source, done func() error, err error) {
+func (t *transfer) openBlocks(
+	ctx context.Context, snap, base sourceSnapshot,
+) (src shipping.Source, done func() error, err error) {
 	var closeSnap, closeBase func(bool) error
 	if snap.disk, closeSnap, err = t.open(ctx, snap.shipDevice, snap.access, false); err != nil {
 		return src, nil, err
@@ -196,7 +229,8 @@ func (t *transfer) download(ctx context.Context, v link.ShipVolume) (rep link.Sh
 		err = disk.ZeroRange(0, disk.Size())
 	}
 	if err == nil {
-		err = t.receive(ctx, v, writeTarget(disk, access), disk.Size(), from, progressSaver[downloadProgress](ctx, t, v, disk.Sync))
+		err = t.receive(ctx, v, writeTarget(disk, access), disk.Size(), from,
+			progressSaver[downloadProgress](ctx, t, v, disk.Sync))
 	}
 	if err == nil && t.job.Check {
 		// Check before the snapshot is taken, because replaying a journal writes and a ZFS snapshot is
@@ -224,8 +258,10 @@ func (t *transfer) planTarget(ctx context.Context, v link.ShipVolume, d shipDevi
 	}
 	receiver, ok := d.shipper.(provider.IncrementalReceiver)
 	if !ok {
-		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' cannot receive an incremental snapshot.", d.pool.Name).
-			Because("the pool is of kind %s", d.pool.Kind).Fix("Send a full snapshot with 'backup ship --full'.").Ref("StorPool", d.pool.Name)
+		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported,
+			"Storage pool '%s' cannot receive an incremental snapshot.", d.pool.Name).
+			Because("the pool is of kind %s", d.pool.Kind).
+			Fix("Send a full snapshot with 'backup ship --full'.").Ref("StorPool", d.pool.Name)
 	}
 	return receiver.PlanReceiveIncremental(d.pool, d.state, d.snap, d.have, base.snap, base.have)
 }
@@ -240,7 +276,10 @@ func writeTarget(disk hostio.Disk, access provider.Access) shipping.Target {
 
 // receive reads the objects of a volume in order, starting at from. If to is nil, it only verifies them. If
 // onProgress is not nil, it is called with each new position.
-func (t *transfer) receive(ctx context.Context, v link.ShipVolume, to shipping.Target, size int64, from downloadProgress, onProgress func(downloadProgress) error) error {
+func (t *transfer) receive(
+	ctx context.Context, v link.ShipVolume, to shipping.Target, size int64, from downloadProgress,
+	onProgress func(downloadProgress) error,
+) error {
 	t.readBytes.Add(from.bytes(v))
 	for _, o := range v.Objects[from.index(v):] {
 		r := shipping.Receiver{Store: t.store, OnReceived: func(n int64) { t.throttle(ctx, n); t.readBytes.Add(n) }}

@@ -15,7 +15,12 @@ import (
 func (w *planner) snapshots(resource string) *resourcePlan {
 	w.plan = &resourcePlan{spec: w.spec}
 	for _, s := range w.spec.Snapshots {
-		rep := link.SnapshotReport{Name: s.Name, UUID: s.UUID, Created: !s.Delete && len(s.Volumes) > 0, Deleted: s.Delete}
+		rep := link.SnapshotReport{
+			Name:    s.Name,
+			UUID:    s.UUID,
+			Created: !s.Delete && len(s.Volumes) > 0,
+			Deleted: s.Delete,
+		}
 		var steps []plannedStep
 		for _, v := range s.Volumes {
 			got, err := w.snapshot(resource, s, v, &rep)
@@ -64,7 +69,9 @@ func (a *Agent) inUse(ctx context.Context, resource string, pools map[string]lin
 }
 
 // snapshot plans one device of a snapshot.
-func (w *planner) snapshot(resource string, s link.Snapshot, v link.SnapshotVolume, rep *link.SnapshotReport) ([]plannedStep, error) {
+func (w *planner) snapshot(
+	resource string, s link.Snapshot, v link.SnapshotVolume, rep *link.SnapshotReport,
+) ([]plannedStep, error) {
 	pd := poolDevice{volume: v.Number, suffix: v.Suffix, pool: v.Pool, uuid: v.UUID, remove: s.Delete}
 	pool, prov, obs, err := w.poolOf(pd)
 	if err != nil {
@@ -78,14 +85,29 @@ func (w *planner) snapshot(resource string, s link.Snapshot, v link.SnapshotVolu
 	if !ok {
 		return nil, snapshotsUnsupportedError(pool)
 	}
-	source := provider.Volume{UUID: v.Source, Name: StorageName(resource, v.Suffix, v.Number), SizeKiB: 1, Props: v.Props}
-	snap := provider.Volume{UUID: v.UUID, Name: snapshotter.SnapshotName(source.Name, s.Name), SizeKiB: 1, TakeOver: s.TakeOver && !w.completed[v.UUID]}
+	source := provider.Volume{
+		UUID:    v.Source,
+		Name:    StorageName(resource, v.Suffix, v.Number),
+		SizeKiB: 1,
+		Props:   v.Props,
+	}
+	snap := provider.Volume{
+		UUID:     v.UUID,
+		Name:     snapshotter.SnapshotName(source.Name, s.Name),
+		SizeKiB:  1,
+		TakeOver: s.TakeOver && !w.completed[v.UUID],
+	}
 	have := findDevice(obs, pool.Name, snap.Name)
 	if have != nil && have.Err != nil {
 		return nil, have.Err
 	}
 	if have != nil && have.UUID == snap.UUID {
-		rep.Volumes = append(rep.Volumes, link.SnapshotVolumeReport{Number: v.Number, Suffix: v.Suffix, Device: have.Name, AllocatedKiB: have.AllocatedKiB})
+		rep.Volumes = append(rep.Volumes, link.SnapshotVolumeReport{
+			Number:       v.Number,
+			Suffix:       v.Suffix,
+			Device:       have.Name,
+			AllocatedKiB: have.AllocatedKiB,
+		})
 	}
 	if s.Delete && !needsTakeOver(snap, have) {
 		return w.planSnapshotDelete(pd, prov, snapshotter, pool, state, snap, have)
@@ -123,23 +145,29 @@ func (w *planner) snapshot(resource string, s link.Snapshot, v link.SnapshotVolu
 
 func snapshotsUnsupportedError(pool provider.Pool) error {
 	return apierror.New(v1.FailSnapshotsNotSupported, "Storage pool '%s' does not support snapshots.", pool.Name).
-		Because("the pool is of kind %s", pool.Kind).Fix("Use a pool of another kind for snapshots.").Ref("StorPool", pool.Name)
+		Because("the pool is of kind %s", pool.Kind).
+		Fix("Use a pool of another kind for snapshots.").Ref("StorPool", pool.Name)
 }
 
 func snapshotMissingError(resource, snapshot, device string, pool provider.Pool) error {
-	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' has vanished from storage pool '%s'.", snapshot, resource, pool.Name).
+	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' has vanished from storage pool '%s'.",
+		snapshot, resource, pool.Name).
 		Because("'%s' no longer exists in %s, and a new snapshot would contain different data", device, pool.Backing).
 		Fix("Make the storage available again. If the snapshot is permanently lost, delete it.")
 }
 
 func snapshotIncompleteError(resource, snapshot, device string, pool provider.Pool) error {
 	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is incomplete.", snapshot, resource).
-		Because("'%s' in %s does not contain all of its data, and the volume may have changed since", device, pool.Backing).
+		Because("'%s' in %s does not contain all of its data, and the volume may have changed since",
+			device, pool.Backing).
 		Fix("Delete the snapshot on this node and take a new one.")
 }
 
 // planSnapshotDelete plans the removal of one device of a snapshot.
-func (w *planner) planSnapshotDelete(pd poolDevice, prov provider.Provider, snapshotter provider.Snapshotter, pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) ([]plannedStep, error) {
+func (w *planner) planSnapshotDelete(
+	pd poolDevice, prov provider.Provider, snapshotter provider.Snapshotter, pool provider.Pool,
+	state provider.PoolState, snap provider.Volume, have *provider.Observed,
+) ([]plannedStep, error) {
 	if state.DeleteErr() != nil {
 		return nil, state.Err
 	}
@@ -168,7 +196,9 @@ func (w *planner) tagSnapshot(pd poolDevice, prov provider.Provider, steps []pro
 func (p *resourcePlan) setSnapshotProblem(st plannedStep, err error) {
 	for i, r := range p.snapshots {
 		owns := slices.ContainsFunc(p.spec.Snapshots, func(s link.Snapshot) bool {
-			return s.UUID == r.UUID && slices.ContainsFunc(s.Volumes, func(v link.SnapshotVolume) bool { return v.UUID == st.snapshot })
+			return s.UUID == r.UUID && slices.ContainsFunc(s.Volumes, func(v link.SnapshotVolume) bool {
+				return v.UUID == st.snapshot
+			})
 		})
 		if owns {
 			p.snapshots[i].Problem = toProblem(err)

@@ -36,8 +36,18 @@ type poolDevice struct {
 // initiator has no local data device.
 func (w *planner) poolDevices(v link.Volume) ([]poolDevice, error) {
 	goal := w.goal(&v)
-	data := poolDevice{volume: v.Number, pool: v.Pool, uuid: v.UUID, sizeKiB: v.SizeKiB, props: v.Props, create: v.Create, from: v.From, takeOver: v.TakeOver,
-		release: v.Release, remove: goal != layer.GoalUp && goal != layer.GoalKeep}
+	data := poolDevice{
+		volume:   v.Number,
+		pool:     v.Pool,
+		uuid:     v.UUID,
+		sizeKiB:  v.SizeKiB,
+		props:    v.Props,
+		create:   v.Create,
+		from:     v.From,
+		takeOver: v.TakeOver,
+		release:  v.Release,
+		remove:   goal != layer.GoalUp && goal != layer.GoalKeep,
+	}
 	parts := map[string]link.Part{}
 	for _, p := range v.Parts {
 		parts[p.Suffix] = p
@@ -53,8 +63,17 @@ func (w *planner) poolDevices(v link.Volume) ([]poolDevice, error) {
 	}
 	for _, p := range v.Parts {
 		got := parts[p.Suffix]
-		out = append(out, poolDevice{volume: v.Number, suffix: p.Suffix, pool: p.Pool, uuid: v.UUID + p.Suffix, sizeKiB: got.SizeKiB,
-			props: p.Props, create: v.Create, remove: data.remove, takeOver: v.TakeOver})
+		out = append(out, poolDevice{
+			volume:   v.Number,
+			suffix:   p.Suffix,
+			pool:     p.Pool,
+			uuid:     v.UUID + p.Suffix,
+			sizeKiB:  got.SizeKiB,
+			props:    p.Props,
+			create:   v.Create,
+			remove:   data.remove,
+			takeOver: v.TakeOver,
+		})
 	}
 	return out, nil
 }
@@ -101,8 +120,14 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.Observed, [
 		return layer.Device{}, nil, nil, notScannedError(pool)
 	}
 	mayCreate := pd.create && !w.completed[pd.uuid]
-	want := provider.Volume{UUID: pd.uuid, Name: StorageName(w.spec.Name, pd.suffix, pd.volume), SizeKiB: pd.sizeKiB, Props: pd.props, MayCreate: mayCreate,
-		TakeOver: pd.takeOver && !w.completed[pd.uuid]}
+	want := provider.Volume{
+		UUID:      pd.uuid,
+		Name:      StorageName(w.spec.Name, pd.suffix, pd.volume),
+		SizeKiB:   pd.sizeKiB,
+		Props:     pd.props,
+		MayCreate: mayCreate,
+		TakeOver:  pd.takeOver && !w.completed[pd.uuid],
+	}
 	if w.spec.NVMe != nil && !w.spec.Inactive {
 		want.Export = &provider.Export{NVMe: w.spec.NVMe, Volume: pd.volume}
 	}
@@ -131,7 +156,8 @@ func (w *planner) planDevice(pd poolDevice) (layer.Device, *provider.Observed, [
 
 func notScannedError(pool provider.Pool) error {
 	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' has not been scanned yet.", pool.Name).
-		Because("it was just added to the satellite").Fix("No action is required. The satellite continues automatically.")
+		Because("it was just added to the satellite").
+		Fix("No action is required. The satellite continues automatically.")
 }
 
 func (w *planner) tagStorageSteps(pd poolDevice, prov provider.Provider, steps []provider.Step) []plannedStep {
@@ -150,7 +176,8 @@ func (w *planner) poolOf(pd poolDevice) (provider.Pool, provider.Provider, provi
 	var zero provider.Observation
 	pool, ok := w.view.pools[pd.pool]
 	if !ok {
-		return provider.Pool{}, nil, zero, apierror.New(v1.FailNotFoundStoragePool, "Volume %d of resource '%s' is in storage pool '%s', which does not exist on this node.",
+		return provider.Pool{}, nil, zero, apierror.New(v1.FailNotFoundStoragePool,
+			"Volume %d of resource '%s' is in storage pool '%s', which does not exist on this node.",
 			pd.volume, w.spec.Name, pd.pool).Fix("Create the storage pool, or delete the resource on this node.")
 	}
 	s, ok := w.a.byKind[pool.Kind]
@@ -159,10 +186,18 @@ func (w *planner) poolOf(pd poolDevice) (provider.Pool, provider.Provider, provi
 	}
 	o := w.view.storage[s]
 	if o.err != nil {
-		return provider.Pool{}, nil, zero, apierror.New(v1.FailStoragePoolConfigurationError, "Cannot scan the storage of pool '%s'.", pd.pool).
-			Because("%v", o.err).Fix("Fix the cause on the node. Nothing is changed while the state is unknown.").Wrap(o.err)
+		return provider.Pool{}, nil, zero, apierror.New(v1.FailStoragePoolConfigurationError,
+			"Cannot scan the storage of pool '%s'.", pd.pool).
+			Because("%v", o.err).
+			Fix("Fix the cause on the node. Nothing is changed while the state is unknown.").Wrap(o.err)
 	}
-	return provider.Pool{Name: pool.Name, Kind: pool.Kind, Backing: pool.Backing, Props: pool.Props, Remote: pool.Remote}, s.provider, o.obs, nil
+	return provider.Pool{
+		Name:    pool.Name,
+		Kind:    pool.Kind,
+		Backing: pool.Backing,
+		Props:   pool.Props,
+		Remote:  pool.Remote,
+	}, s.provider, o.obs, nil
 }
 
 // device returns the device that is passed to the layer above.
@@ -173,7 +208,8 @@ func (w *planner) device(pd poolDevice, pool provider.Pool, have *provider.Obser
 	if have == nil || have.UUID != pd.uuid {
 		if planned {
 			// Many providers know the path only after the device has been created.
-			d.Planned, d.SizeKiB, d.Path = true, pd.sizeKiB, fmt.Sprintf("/dev/storage-of/%s/%d%s", w.spec.Name, pd.volume, pd.suffix)
+			d.Planned, d.SizeKiB, d.Path = true, pd.sizeKiB, fmt.Sprintf("/dev/storage-of/%s/%d%s",
+				w.spec.Name, pd.volume, pd.suffix)
 		}
 		return d
 	}
@@ -186,7 +222,10 @@ func (w *planner) device(pd poolDevice, pool provider.Pool, have *provider.Obser
 	return d
 }
 
-func (w *planner) deviceSteps(pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (w *planner) deviceSteps(
+	pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume,
+	have *provider.Observed,
+) ([]provider.Step, error) {
 	if releaser, ok := prov.(provider.Releaser); ok && pd.release {
 		if steps, err := releaser.PlanRelease(pool, have); err != nil || len(steps) > 0 || !pd.remove {
 			return steps, err
@@ -203,9 +242,12 @@ func (w *planner) deviceSteps(pd poolDevice, pool provider.Pool, prov provider.P
 		return nil, takeOverMissingError(pd, w.spec.Name, pool, want.Name)
 	}
 	if have == nil && !want.MayCreate {
-		return nil, apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' has vanished from storage pool '%s'.", pd.volume, w.spec.Name, pool.Name).
-			Because("'%s' no longer exists in %s, and creating an empty volume in its place would hide the loss", want.Name, pool.Backing).
-			Fix("Make the storage available again (mount it, activate it or reconnect the disk). If the data is permanently lost, delete the resource on this node and create it again.")
+		return nil, apierror.New(v1.FailNotFoundVolume,
+			"Volume %d of resource '%s' has vanished from storage pool '%s'.", pd.volume, w.spec.Name, pool.Name).
+			Because("'%s' no longer exists in %s, and creating an empty volume in its place would hide the loss",
+				want.Name, pool.Backing).
+			Fix("Make the storage available again (mount it, activate it or reconnect the disk). " +
+				"If the data is permanently lost, delete the resource on this node and create it again.")
 	}
 	if pd.from != nil && want.MayCreate {
 		steps, err := w.restoreSteps(pd, pool, prov, state, want, have)
@@ -218,13 +260,22 @@ func (w *planner) deviceSteps(pd poolDevice, pool provider.Pool, prov provider.P
 
 // restoreSteps returns the steps that create a volume from a snapshot. It returns none once the volume
 // exists.
-func (w *planner) restoreSteps(pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (w *planner) restoreSteps(
+	pd poolDevice, pool provider.Pool, prov provider.Provider, state provider.PoolState, want provider.Volume,
+	have *provider.Observed,
+) ([]provider.Step, error) {
 	snapshotter, ok := prov.(provider.Snapshotter)
 	if !ok {
-		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Volume %d of resource '%s' cannot be created from a snapshot.", pd.volume, w.spec.Name).
-			Because("storage pool '%s' is of kind %s, which does not support snapshots", pool.Name, pool.Kind).Fix("Use the storage pool that contains the snapshot.")
+		return nil, apierror.New(v1.FailSnapshotsNotSupported,
+			"Volume %d of resource '%s' cannot be created from a snapshot.", pd.volume, w.spec.Name).
+			Because("storage pool '%s' is of kind %s, which does not support snapshots", pool.Name, pool.Kind).
+			Fix("Use the storage pool that contains the snapshot.")
 	}
-	snap := provider.Volume{UUID: pd.from.UUID, Name: snapshotter.SnapshotName(StorageName(pd.from.Resource, "", pd.volume), pd.from.Snapshot), SizeKiB: 1}
+	snap := provider.Volume{
+		UUID:    pd.from.UUID,
+		Name:    snapshotter.SnapshotName(StorageName(pd.from.Resource, "", pd.volume), pd.from.Snapshot),
+		SizeKiB: 1,
+	}
 	_, _, obs, err := w.poolOf(pd)
 	if err != nil {
 		return nil, err
@@ -232,7 +283,9 @@ func (w *planner) restoreSteps(pd poolDevice, pool provider.Pool, prov provider.
 	return snapshotter.PlanRestore(pool, state, want, have, snap, findDevice(obs, pool.Name, snap.Name))
 }
 
-func (w *planner) removeSteps(pd poolDevice, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (w *planner) removeSteps(
+	pd poolDevice, pool provider.Pool, prov provider.Provider, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	if have != nil && have.UUID != want.UUID && !have.UUIDUnknown {
 		// The device with this name belongs to something else. The volume is already deleted, so leave the
 		// device alone.
@@ -240,8 +293,10 @@ func (w *planner) removeSteps(pd poolDevice, pool provider.Pool, prov provider.P
 	}
 	if have != nil && have.UUID == want.UUID && have.Open {
 		if !w.preview || len(w.layers) == 0 {
-			return nil, apierror.New(v1.FailInUse, "Volume %d of resource '%s' is in use on this node and cannot be removed.", pd.volume, w.spec.Name).
-				Because("%s is open", have.Path).Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
+			return nil, apierror.New(v1.FailInUse,
+				"Volume %d of resource '%s' is in use on this node and cannot be removed.", pd.volume, w.spec.Name).
+				Because("%s is open", have.Path).
+				Fix("Unmount it or stop the process that uses it. The deletion then continues automatically.")
 		}
 		// The layers above will have released the device by then.
 		closed := *have
@@ -281,7 +336,13 @@ func storageReport(pd poolDevice, have *provider.Observed) (link.LayerReport, bo
 	if have == nil || have.UUID != pd.uuid {
 		return link.LayerReport{}, false
 	}
-	rep := link.LayerReport{Layer: v1.LayerTypeStorage, DevicePath: have.Path, AllocatedKiB: have.AllocatedKiB, UsableKiB: have.SizeKiB, Suffix: pd.suffix}
+	rep := link.LayerReport{
+		Layer:        v1.LayerTypeStorage,
+		DevicePath:   have.Path,
+		AllocatedKiB: have.AllocatedKiB,
+		UsableKiB:    have.SizeKiB,
+		Suffix:       pd.suffix,
+	}
 	if have.Path != "" {
 		rep.DiskState = "Created"
 	}

@@ -18,9 +18,11 @@ func needsTakeOver(want provider.Volume, have *provider.Observed) bool {
 }
 
 func takeOverMissingError(pd poolDevice, resource string, pool provider.Pool, name string) error {
-	return apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' cannot be taken over from LINSTOR.", pd.volume, resource).
+	return apierror.New(v1.FailNotFoundVolume, "Volume %d of resource '%s' cannot be taken over from LINSTOR.",
+		pd.volume, resource).
 		Because("'%s' does not exist in %s, where LINSTOR's database places it", name, pool.Backing).
-		Fix("Make the storage available again (mount it, activate it or reconnect the disk). If the data is permanently lost, delete the resource on this node and create it again.")
+		Fix("Make the storage available again (mount it, activate it or reconnect the disk). " +
+			"If the data is permanently lost, delete the resource on this node and create it again.")
 }
 
 // pendingTakeOver returns the volumes of the resource whose devices have not been taken over from LINSTOR
@@ -45,9 +47,11 @@ func (w *planner) identify() (ready bool, err error) {
 		}
 		id, ok := l.layer.(layer.Identifier)
 		if !ok {
-			return false, apierror.New(v1.FailSatelliteDoesNotSupportLayer, "Resource '%s' cannot be taken over from LINSTOR on this node.", w.spec.Name).
+			return false, apierror.New(v1.FailSatelliteDoesNotSupportLayer,
+				"Resource '%s' cannot be taken over from LINSTOR on this node.", w.spec.Name).
 				Because("its %s layer cannot be taken over", l.layer.Kind()).
-				Fix("Nothing was changed. The devices stay up, and LINSTOR can continue to manage them.").Ref("RscDfn", w.spec.Name)
+				Fix("Nothing was changed. The devices stay up, and LINSTOR can continue to manage them.").
+				Ref("RscDfn", w.spec.Name)
 		}
 		for _, v := range volumes {
 			same, err := w.checkIdentity(l, id, v)
@@ -74,13 +78,16 @@ func (w *planner) checkIdentity(l scannedLayer, id layer.Identifier, v link.Volu
 	case have == nil:
 		return false, takeOverMissingError(pd, w.spec.Name, pool, name)
 	case have.Path == "":
-		return false, apierror.New(v1.FailInvalidResourceState, "Volume %d of resource '%s' cannot be taken over from LINSTOR yet.", v.Number, w.spec.Name).
+		return false, apierror.New(v1.FailInvalidResourceState,
+			"Volume %d of resource '%s' cannot be taken over from LINSTOR yet.", v.Number, w.spec.Name).
 			Because("'%s' in %s is not active, so its encryption header cannot be read", name, pool.Backing).
-			Fix("Activate it (lvchange --activate y, or losetup --find for an image). The takeover then continues automatically.")
+			Fix("Activate it (lvchange --activate y, or losetup --find for an image). " +
+				"The takeover then continues automatically.")
 	}
 	layerScan := w.view.layers[l.layer.Kind()]
 	if layerScan == nil || layerScan.err != nil {
-		return false, apierror.New(v1.FailUnknownError, "Cannot scan the %s layer of resource '%s'.", l.layer.Kind(), w.spec.Name).
+		return false, apierror.New(v1.FailUnknownError, "Cannot scan the %s layer of resource '%s'.",
+			l.layer.Kind(), w.spec.Name).
 			Fix("Fix the cause on the node. Nothing is changed while the state is unknown.")
 	}
 	uuid, err := id.Identity(w.ctx, w.a.cfg.Host, layerScan.layerState, w.spec.Name, v.Number, have.Path)
@@ -88,6 +95,7 @@ func (w *planner) checkIdentity(l scannedLayer, id layer.Identifier, v link.Volu
 		return err == nil, err
 	}
 	w.reports[v.Number].Identity = uuid
-	w.plan.waiting = append(w.plan.waiting, fmt.Sprintf("waiting for volume %d to be assigned the UUID from its %s header", v.Number, l.layer.Kind()))
+	w.plan.waiting = append(w.plan.waiting,
+		fmt.Sprintf("waiting for volume %d to be assigned the UUID from its %s header", v.Number, l.layer.Kind()))
 	return false, nil
 }

@@ -21,7 +21,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // serveText offers a text as a stream and returns the offer.
 func serveText(t *testing.T, text string) link.Offer {
 	t.Helper()
-	src := shipping.Source{Data: strings.NewReader(text), Extents: []shipping.Extent{{Offset: 0, Length: int64(len(text))}}}
+	src := shipping.Source{
+		Data:    strings.NewReader(text),
+		Extents: []shipping.Extent{{Offset: 0, Length: int64(len(text))}},
+	}
 	at, stop, err := backupstream.Offer(map[string]*shipping.Stream{"vol": shipping.NewStream(src)}, nil)
 	if err != nil {
 		t.Fatal(err)

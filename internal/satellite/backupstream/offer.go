@@ -42,10 +42,17 @@ func Offer(streams map[string]*shipping.Stream, ports []link.PortRange) (offer l
 	}
 	offer = link.Offer{Port: l.Addr().(*net.TCPAddr).Port, Fingerprint: certs.Fingerprint(leaf), Token: rand.Text()}
 	var readers sync.WaitGroup
-	srv := &http.Server{Handler: trackRequests(&readers, handler(streams, offer.Token)), ReadHeaderTimeout: headerTimeout, MaxHeaderBytes: 8 << 10}
+	srv := &http.Server{
+		Handler:           trackRequests(&readers, handler(streams, offer.Token)),
+		ReadHeaderTimeout: headerTimeout,
+		MaxHeaderBytes:    8 << 10,
+	}
 	go func() {
 		// Serve returns when stop is called. The receiver detects any other failure.
-		_ = srv.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}))
+		_ = srv.Serve(tls.NewListener(l, &tls.Config{
+			Certificates: []tls.Certificate{pair},
+			MinVersion:   tls.VersionTLS13,
+		}))
 	}()
 	return offer, func() {
 		_ = srv.Close() // closes all connections, which stops the reads from the volumes
@@ -90,7 +97,8 @@ func listen(ports []link.PortRange) (net.Listener, error) {
 			}
 		}
 	}
-	return nil, errors.New("all ports for shipping are in use; extend the range in the controller property SnapshotShipping/TcpPortRange")
+	return nil, errors.New("all ports for shipping are in use; extend the range in the controller property " +
+		"SnapshotShipping/TcpPortRange")
 }
 
 func handler(streams map[string]*shipping.Stream, token string) http.Handler {

@@ -39,9 +39,19 @@ func Open(at link.Offer) (shipping.Store, error) {
 		return nil
 	}
 	// The certificate is verified by its fingerprint instead of a CA.
-	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: check} //nolint:gosec // see check
+	tlsConfig := &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		InsecureSkipVerify: true,
+		VerifyConnection:   check,
+	} //nolint:gosec // see check
 	return &offerStore{offer: at, client: &http.Client{
-		Transport:     &http.Transport{TLSClientConfig: tlsConfig, DialContext: (&net.Dialer{Timeout: 10 * time.Second}).DialContext, ResponseHeaderTimeout: responseHeaderTimeout, DisableCompression: true, DisableKeepAlives: true},
+		Transport: &http.Transport{
+			TLSClientConfig:       tlsConfig,
+			DialContext:           (&net.Dialer{Timeout: 10 * time.Second}).DialContext,
+			ResponseHeaderTimeout: responseHeaderTimeout,
+			DisableCompression:    true,
+			DisableKeepAlives:     true,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
 }
@@ -60,7 +70,12 @@ func (s *offerStore) Open(ctx context.Context, key string, from int64) (io.ReadC
 }
 
 func (s *offerStore) open(ctx context.Context, host, key string, from int64) (io.ReadCloser, error) {
-	u := url.URL{Scheme: "https", Host: net.JoinHostPort(host, strconv.Itoa(s.offer.Port)), Path: "/" + key, RawQuery: "from=" + strconv.FormatInt(from, 10)}
+	u := url.URL{
+		Scheme:   "https",
+		Host:     net.JoinHostPort(host, strconv.Itoa(s.offer.Port)),
+		Path:     "/" + key,
+		RawQuery: "from=" + strconv.FormatInt(from, 10),
+	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
 		return nil, err

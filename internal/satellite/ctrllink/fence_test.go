@@ -38,7 +38,12 @@ func (d *disk) start() *ctrllink.Service {
 }
 
 func hello(s *ctrllink.Service, f wire.Fence) error {
-	_, err := s.Hello(context.Background(), wire.Hello{Fence: f, Version: wire.Version, MinVersion: wire.MinVersion, Node: "n1"})
+	_, err := s.Hello(context.Background(), wire.Hello{
+		Fence:      f,
+		Version:    wire.Version,
+		MinVersion: wire.MinVersion,
+		Node:       "n1",
+	})
 	return err
 }
 
@@ -56,7 +61,8 @@ func TestDeposedControllerIsRejectedAfterRestart(t *testing.T) {
 	}
 	s = d.start()
 	var refused *link.Refused
-	if err := hello(s, old); !errors.As(err, &refused) || refused.State != string(model.ConnOtherController) || !refused.Superseded {
+	if err := hello(s, old); !errors.As(err, &refused) || refused.State != string(model.ConnOtherController) ||
+		!refused.Superseded {
 		t.Errorf("the deposed controller got %v", err)
 	}
 	if err := s.Ping(context.Background(), old); err == nil {

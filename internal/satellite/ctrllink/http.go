@@ -34,9 +34,10 @@ func Handler(p link.Peer) http.Handler {
 	mux.HandleFunc("POST "+wire.PathPing, jsonHandler(func(ctx context.Context, f wire.Fence) (struct{}, error) {
 		return struct{}{}, p.Ping(ctx, f)
 	}))
-	mux.HandleFunc("POST "+wire.PathLeave, jsonHandler(func(ctx context.Context, req wire.LeaveRequest) (struct{}, error) {
-		return struct{}{}, p.Leave(ctx, req)
-	}))
+	mux.HandleFunc("POST "+wire.PathLeave,
+		jsonHandler(func(ctx context.Context, req wire.LeaveRequest) (struct{}, error) {
+			return struct{}{}, p.Leave(ctx, req)
+		}))
 	mux.HandleFunc("POST "+wire.PathWatch, watchHandler(p))
 	return mux
 }

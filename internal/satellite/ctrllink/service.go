@@ -86,7 +86,8 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 	if authenticated {
 		f.Cluster = caller.Cluster
 		if f.Epoch > caller.Epoch {
-			return rejectOtherController("it claims epoch %d, but its certificate was issued in epoch %d", f.Epoch, caller.Epoch)
+			return rejectOtherController("it claims epoch %d, but its certificate was issued in epoch %d",
+				f.Epoch, caller.Epoch)
 		}
 	}
 	s.mu.Lock()
@@ -117,7 +118,9 @@ func (s *Service) admit(ctx context.Context, f wire.Fence, isHello bool) error {
 func rejectStaleEpoch(current, claimed uint64) error {
 	f := apierror.New(v1.FailNotConnected, "The satellite rejected this controller.").
 		Because("a newer controller of the same cluster is the leader (epoch %d, yours is %d)", current, claimed).
-		Fix("If another controller is the leader, stop this one. If this controller's database was restored from an older state, export it and import it again with 'holdfast-controller db import --force'. The controller then changes nothing on the nodes until you have reviewed the changes.")
+		Fix("If another controller is the leader, stop this one. If this controller's database was restored from an " +
+			"older state, export it and import it again with 'holdfast-controller db import --force'. " +
+			"The controller then changes nothing on the nodes until you have reviewed the changes.")
 	r := link.Refuse(string(model.ConnOtherController), f.RC())
 	r.Superseded = true
 	return r
@@ -134,7 +137,8 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 	version := min(h.Version, wire.Version)
 	if version < h.MinVersion || version < wire.MinVersion {
 		f := apierror.New(v1.FailNotConnected, "Controller and satellite have no protocol version in common.").
-			Because("the controller supports versions %d to %d, the satellite %d to %d", h.MinVersion, h.Version, wire.MinVersion, wire.Version).
+			Because("the controller supports versions %d to %d, the satellite %d to %d",
+				h.MinVersion, h.Version, wire.MinVersion, wire.Version).
 			Fix("Upgrade the older component. Versions may differ by at most one.")
 		return wire.Welcome{}, link.Refuse(string(model.ConnVersionMismatch), f.RC())
 	}
@@ -149,7 +153,8 @@ func (s *Service) Hello(ctx context.Context, h wire.Hello) (wire.Welcome, error)
 	}
 	w := s.cfg.Support(ctx)
 	w.Version, w.Session, w.SetNumber = version, s.cfg.Session, s.cfg.Agent.Number()
-	s.cfg.Log.Info("controller connected", "controller", h.Fence.Controller, "epoch", h.Fence.Epoch, "program", h.Program, "version", version)
+	s.cfg.Log.Info("controller connected", "controller", h.Fence.Controller, "epoch", h.Fence.Epoch, "program",
+		h.Program, "version", version)
 	return w, nil
 }
 
@@ -160,7 +165,8 @@ func (s *Service) Apply(ctx context.Context, set wire.Set) (wire.Applied, error)
 	}
 	applied, err := s.cfg.Agent.Apply(set)
 	if errors.Is(err, agent.ErrNeedFull) {
-		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs the full set.").Because("%v", err).RC())
+		r := link.Refuse("", apierror.New(v1.FailUnknownError, "The satellite needs the full set.").
+			Because("%v", err).RC())
 		r.NeedFull = true
 		return wire.Applied{}, r
 	}
@@ -235,8 +241,10 @@ func (s *Service) LogLevel(ctx context.Context, req wire.LogLevelRequest) (wire.
 		return wire.LogLevelResponse{}, err
 	}
 	if s.cfg.Level == nil {
-		return wire.LogLevelResponse{}, apierror.New(v1.FailUnknownError, "The log level of this satellite cannot be changed at run time.").
-			Because("it was started with a fixed log level").Fix("Set the level in the [logging] section of linstor_satellite.toml and restart the satellite.")
+		return wire.LogLevelResponse{}, apierror.New(v1.FailUnknownError,
+			"The log level of this satellite cannot be changed at run time.").
+			Because("it was started with a fixed log level").
+			Fix("Set the level in the [logging] section of linstor_satellite.toml and restart the satellite.")
 	}
 	if req.Level != "" {
 		level, err := logging.Level(string(req.Level))
@@ -257,7 +265,8 @@ func (s *Service) Leave(ctx context.Context, req wire.LeaveRequest) error {
 	}
 	if resources := s.cfg.Agent.CurrentSet().Resources; len(resources) > 0 {
 		return link.Refuse("", apierror.New(v1.FailInUse, "The satellite cannot leave its cluster.").
-			Because("it has %d resources, including '%s'", len(resources), resources[0].Name).Fix("Delete or move them first.").RC())
+			Because("it has %d resources, including '%s'", len(resources), resources[0].Name).
+			Fix("Delete or move them first.").RC())
 	}
 	if s.cfg.Leave != nil {
 		if err := s.cfg.Leave(); err != nil {

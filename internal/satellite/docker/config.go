@@ -42,10 +42,17 @@ func ParseSettings(text string, getenv func(string) string) (Settings, error) {
 		}
 		return cmp.Or(getenv(variable), value)
 	}
-	out := Settings{Controllers: splitList(take("controllers", "LS_CONTROLLERS")), Node: take("node", ""),
-		User: take("username", "LS_USERNAME"), Password: take("password", "LS_PASSWORD"), Token: take("token", "LS_BEARER_TOKEN"),
-		CertificateFile: take("certfile", "LS_USER_CERTIFICATE"), KeyFile: take("keyfile", "LS_USER_KEY"), CAFile: take("cafile", "LS_ROOT_CA"),
-		Volumes: maps.Clone(set)}
+	out := Settings{
+		Controllers:     splitList(take("controllers", "LS_CONTROLLERS")),
+		Node:            take("node", ""),
+		User:            take("username", "LS_USERNAME"),
+		Password:        take("password", "LS_PASSWORD"),
+		Token:           take("token", "LS_BEARER_TOKEN"),
+		CertificateFile: take("certfile", "LS_USER_CERTIFICATE"),
+		KeyFile:         take("keyfile", "LS_USER_KEY"),
+		CAFile:          take("cafile", "LS_ROOT_CA"),
+		Volumes:         maps.Clone(set),
+	}
 	if _, err := ParseOptions(out.Volumes, nil); err != nil {
 		return out, err
 	}

@@ -172,7 +172,10 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 	if err != nil {
 		return err
 	}
-	rd := v1.ResourceDefinition{Name: resource, Props: map[string]string{propIsDocker: "true", propFileSystem: o.FileSystem}}
+	rd := v1.ResourceDefinition{
+		Name:  resource,
+		Props: map[string]string{propIsDocker: "true", propFileSystem: o.FileSystem},
+	}
 	if rd.Name != volume {
 		rd.Props[propName] = volume
 	}
@@ -182,7 +185,8 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 	if o.MountOptions != "" {
 		rd.Props[propMount] = o.MountOptions
 	}
-	if _, err := d.cfg.API.ResourceDefinitions.Create(ctx, v1.ResourceDefinitionCreate{ResourceDefinition: &rd}); err != nil {
+	if _, err := d.cfg.API.ResourceDefinitions.Create(ctx,
+		v1.ResourceDefinitionCreate{ResourceDefinition: &rd}); err != nil {
 		return err
 	}
 	if err := d.createReplicas(ctx, rd.Name, o); err != nil {
@@ -193,11 +197,15 @@ func (d *Driver) Create(ctx context.Context, volume string, opts map[string]stri
 }
 
 func (d *Driver) createReplicas(ctx context.Context, resource string, o Options) error {
-	if _, err := d.cfg.API.VolumeDefinitions.Create(ctx, resource, v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: o.SizeKiB}}); err != nil {
+	if _, err := d.cfg.API.VolumeDefinitions.Create(ctx, resource,
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: o.SizeKiB}}); err != nil {
 		return err
 	}
 	if len(o.Nodes) == 0 {
-		_, err := d.cfg.API.Resources.Autoplace(ctx, resource, v1.AutoPlaceRequest{SelectFilter: &o.Filter, DisklessOnRemaining: o.DisklessOnRemaining})
+		_, err := d.cfg.API.Resources.Autoplace(ctx, resource, v1.AutoPlaceRequest{
+			SelectFilter:        &o.Filter,
+			DisklessOnRemaining: o.DisklessOnRemaining,
+		})
 		return err
 	}
 	props := map[string]string{}
@@ -231,7 +239,8 @@ func (d *Driver) Remove(ctx context.Context, volume string) error {
 		}
 	}
 	if node != "" {
-		return fmt.Errorf("cannot delete volume %s: it is in use on node %s; stop the containers there first", volume, node)
+		return fmt.Errorf("cannot delete volume %s: it is in use on node %s; stop the containers there first",
+			volume, node)
 	}
 	_, err = d.cfg.API.ResourceDefinitions.Delete(ctx, rd.Name)
 	return err

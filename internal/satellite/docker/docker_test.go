@@ -86,7 +86,13 @@ func newDaemon(t *testing.T, c *cluster.Cluster, node string) daemon {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := docker.New(docker.Config{API: apiClient, Host: host{m, map[string]string{}}, Node: node, Root: "/run/volumes", Log: slog.New(slog.DiscardHandler)})
+	d := docker.New(docker.Config{
+		API:  apiClient,
+		Host: host{m, map[string]string{}},
+		Node: node,
+		Root: "/run/volumes",
+		Log:  slog.New(slog.DiscardHandler),
+	})
 	return daemon{t, d.Handler()}
 }
 
@@ -105,7 +111,7 @@ func (d daemon) call(method, body string) string {
 
 func (d daemon) must(method, body, want string) {
 	d.t.Helper()
-	if got := d.call(method, body); !strings.Contains(got, want) || want == "{}" && got != want {
+	if got := d.call(method, body); !strings.Contains(got, want) || (want == "{}" && got != want) {
 		d.t.Errorf("%s %s returned %s, want %s", method, body, got, want)
 	}
 }
@@ -124,13 +130,15 @@ func TestVolumeFollowsItsContainer(t *testing.T) {
 		for _, n := range []string{"n1", "n2", "n3"} {
 			c.Register(n)
 		}
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "others"}})
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "others"}})
 		first, second := newDaemon(t, c, "n1"), newDaemon(t, c, "n3")
 
 		first.must("Plugin.Activate", "", `"VolumeDriver"`)
 		first.must("VolumeDriver.Create", `{"Name":"web","Opts":{"size":"200","nodes":"n1,n2"}}`, "{}")
 		first.must("VolumeDriver.Create", `{"Name":"web"}`, "{}")
-		if vols := cluster.Get[[]v1.VolumeDefinition](c, "/v1/resource-definitions/web/volume-definitions"); len(vols) != 1 || vols[0].SizeKiB != 200<<10 {
+		if vols := cluster.Get[[]v1.VolumeDefinition](c,
+			"/v1/resource-definitions/web/volume-definitions"); len(vols) != 1 || vols[0].SizeKiB != 200<<10 {
 			t.Errorf("size without a unit: %+v", vols)
 		}
 		time.Sleep(time.Minute)
@@ -174,7 +182,8 @@ func TestBadOptions(t *testing.T) {
 		} {
 			d.must("VolumeDriver.Create", `{"Name":"web","Opts":`+opts+`}`, want)
 		}
-		d.must("VolumeDriver.Create", `{"Name":"web","Opts":{"mountopts":"noatime,X-mount.subdir=a"}}`, "option mountopts")
+		d.must("VolumeDriver.Create", `{"Name":"web","Opts":{"mountopts":"noatime,X-mount.subdir=a"}}`,
+			"option mountopts")
 		long := strings.Repeat("0123456789abcdef", 4)
 		d.must("VolumeDriver.Create", `{"Name":"`+long+`","Opts":{"replicas":"1"}}`, "{}")
 		d.must("VolumeDriver.List", "{}", `"Name":"`+long+`"`)

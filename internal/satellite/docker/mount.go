@@ -53,7 +53,9 @@ func (d *Driver) readUsage(ctx context.Context) (usageByVolume, error) {
 }
 
 // updateUsage applies update to the list of containers that use a volume, and returns the new list.
-func (d *Driver) updateUsage(ctx context.Context, volume, resource string, update func([]string) []string) ([]string, error) {
+func (d *Driver) updateUsage(
+	ctx context.Context, volume, resource string, update func([]string) []string,
+) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	all, err := d.readUsage(ctx)
@@ -170,7 +172,8 @@ func (d *Driver) mount(ctx context.Context, rd v1.ResourceDefinition, device str
 
 // explainInUse adds the node on which the volume is in use to a mount error.
 func (d *Driver) explainInUse(ctx context.Context, resource string, err error) error {
-	if node, lookupErr := d.nodeUsing(ctx, resource); lookupErr == nil && node != "" && !strings.EqualFold(node, d.cfg.Node) {
+	if node, lookupErr := d.nodeUsing(ctx, resource); lookupErr == nil && node != "" &&
+		!strings.EqualFold(node, d.cfg.Node) {
 		return fmt.Errorf("volume %s is in use on node %s; stop the container there: %w", resource, node, err)
 	}
 	return err

@@ -51,8 +51,10 @@ func checkMountOptions(options string) error {
 		key, _, _ := strings.Cut(strings.TrimSpace(o), "=")
 		switch lower := strings.ToLower(key); {
 		case lower == "ro":
-			return errors.New("option mountopts: remove ro and mount the volume read-only in the container instead: docker run -v VOLUME:/PATH:ro")
-		case strings.HasPrefix(lower, "x-"), slices.Contains([]string{"bind", "rbind", "move", "remount", "loop", "offset"}, lower):
+			return errors.New("option mountopts: remove ro and mount the volume read-only in the container instead: " +
+				"docker run -v VOLUME:/PATH:ro")
+		case strings.HasPrefix(lower, "x-"),
+			slices.Contains([]string{"bind", "rbind", "move", "remount", "loop", "offset"}, lower):
 			return fmt.Errorf("option mountopts: %q is not a file system option; remove it", key)
 		}
 	}
@@ -64,7 +66,8 @@ func (o *Options) set(key, value string) error {
 	switch key {
 	case "fs":
 		if minSizeKiB[value] == 0 {
-			return fmt.Errorf("option fs: unsupported file system %q; use %s", value, strings.Join(slices.Sorted(maps.Keys(minSizeKiB)), " or "))
+			return fmt.Errorf("option fs: unsupported file system %q; use %s",
+				value, strings.Join(slices.Sorted(maps.Keys(minSizeKiB)), " or "))
 		}
 		o.FileSystem = value
 	case "fsopts":
@@ -100,7 +103,8 @@ func (o *Options) set(key, value string) error {
 	case "donotplacewithregex":
 		o.Filter.NotPlaceWithRscRegex = &value
 	default:
-		return fmt.Errorf("unknown option %q; use fs, fsopts, mountopts, size, replicas, nodes, storagepool, disklessstoragepool, disklessonremaining, replicasonsame, replicasondifferent or donotplacewithregex", key)
+		return fmt.Errorf("unknown option %q; use fs, fsopts, mountopts, size, replicas, nodes, storagepool, "+
+			"disklessstoragepool, disklessonremaining, replicasonsame, replicasondifferent or donotplacewithregex", key)
 	}
 	return nil
 }

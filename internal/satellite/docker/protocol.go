@@ -53,7 +53,9 @@ func (d *Driver) Handler() http.Handler {
 		"/VolumeDriver.Create": func(ctx context.Context, r request) (response, error) {
 			return response{}, d.Create(ctx, r.Name, r.Opts)
 		},
-		"/VolumeDriver.Remove": func(ctx context.Context, r request) (response, error) { return response{}, d.Remove(ctx, r.Name) },
+		"/VolumeDriver.Remove": func(ctx context.Context, r request) (response, error) {
+			return response{}, d.Remove(ctx, r.Name)
+		},
 		"/VolumeDriver.Mount": func(ctx context.Context, r request) (response, error) {
 			dir, err := d.Mount(ctx, r.Name, r.ID)
 			return response{Mountpoint: dir}, err
@@ -80,7 +82,9 @@ func (d *Driver) Handler() http.Handler {
 	return mux
 }
 
-func (d *Driver) serve(w http.ResponseWriter, r *http.Request, handle func(context.Context, request) (response, error)) {
+func (d *Driver) serve(
+	w http.ResponseWriter, r *http.Request, handle func(context.Context, request) (response, error),
+) {
 	var in request
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&in)
 	if r.ContentLength == 0 {

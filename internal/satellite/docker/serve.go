@@ -33,10 +33,18 @@ func LoadConfig(file, node string, getenv func(string) string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("%s: %w", file, err)
 	}
-	if tokenFile, err := os.ReadFile(cmp.Or(getenv(client.TokenFileEnv), client.TokenFile)); err == nil && s.Token == "" {
+	if tokenFile, err := os.ReadFile(cmp.Or(getenv(client.TokenFileEnv), client.TokenFile)); err == nil &&
+		s.Token == "" {
 		s.Token = client.ParseToken(tokenFile)
 	}
-	api, err := client.New(client.Config{Controllers: s.Controllers, User: s.User, Password: s.Password, Token: s.Token, TLS: tlsConfig, UserAgent: "holdfast-satellite"})
+	api, err := client.New(client.Config{
+		Controllers: s.Controllers,
+		User:        s.User,
+		Password:    s.Password,
+		Token:       s.Token,
+		TLS:         tlsConfig,
+		UserAgent:   "holdfast-satellite",
+	})
 	return Config{API: api, Node: cmp.Or(s.Node, node), Defaults: s.Volumes}, err
 }
 
@@ -88,7 +96,8 @@ func Serve(ctx context.Context, cfg Config, socket string) error {
 		// Let running operations, such as a mount, complete.
 		_ = srv.Shutdown(context.WithoutCancel(ctx))
 	}()
-	cfg.Log.Info("serving volumes to Docker", "driver", strings.TrimSuffix(filepath.Base(socket), ".sock"), "node", cfg.Node)
+	cfg.Log.Info("serving volumes to Docker", "driver", strings.TrimSuffix(filepath.Base(socket), ".sock"),
+		"node", cfg.Node)
 	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}

@@ -31,7 +31,8 @@ const (
 var metrics = []metric{
 	{"resource", "suspended", "suspended", 0, gauge, "1 while I/O is suspended."},
 	{"resource", "may_promote", "maypromote", 0, gauge, "1 if this node can be promoted to Primary."},
-	{"resource", "promotion_score", "promotionscore", 1, gauge, "Suitability of this node as Primary; higher is better."},
+	{"resource", "promotion_score", "promotionscore", 1, gauge,
+		"Suitability of this node as Primary; higher is better."},
 	{"resource", "force-io-failures", "forceiofailures", 0, gauge, "1 while all I/O is forced to fail."},
 	{"connection", "congested", "congested", 0, gauge, "1 while the send buffer is nearly full."},
 	{"connection", "ap-in-flight", "apinflight_bytes", sector, gauge, "Application data in flight to the peer."},
@@ -55,8 +56,15 @@ var metrics = []metric{
 
 var enums = []struct{ object, field, name, values string }{
 	{"resource", "role", "drbd_resource_role", "Unknown Primary Secondary"},
-	{"connection", "connection", "drbd_connection_state", "StandAlone Disconnecting Unconnected Timeout BrokenPipe NetworkFailure ProtocolError TearDown Connecting Connected"},
-	{"device", "disk", "drbd_device_state", "Diskless Attaching Detaching Failed Negotiating Inconsistent Outdated DUnknown Consistent UpToDate"},
+	{
+		"connection", "connection", "drbd_connection_state",
+		"StandAlone Disconnecting Unconnected Timeout BrokenPipe NetworkFailure ProtocolError TearDown " +
+			"Connecting Connected",
+	},
+	{
+		"device", "disk", "drbd_device_state",
+		"Diskless Attaching Detaching Failed Negotiating Inconsistent Outdated DUnknown Consistent UpToDate",
+	},
 }
 
 // fields holds the key:value pairs of an event.
@@ -112,7 +120,9 @@ func boolToInt(set bool) uint64 {
 // render converts the output of drbdsetup events2 and drbdadm --version to the Prometheus text format.
 func render(events, versions string, withEnums bool) []byte {
 	var b bytes.Buffer
-	writeHeader := func(name, kind, help string) { fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind) }
+	writeHeader := func(name, kind, help string) {
+		fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)
+	}
 	version := func(key string) string {
 		_, rest, _ := strings.Cut(versions, key+"=")
 		value, _, _ := strings.Cut(rest, "\n")

@@ -33,7 +33,12 @@ type Servers struct {
 
 // New returns a Servers without any endpoints.
 func New(h hostio.Host, log *slog.Logger) *Servers {
-	return &Servers{host: h, log: log, running: map[snippet.Exporter]*http.Server{}, warned: map[snippet.Exporter]bool{}}
+	return &Servers{
+		host:    h,
+		log:     log,
+		running: map[snippet.Exporter]*http.Server{},
+		warned:  map[snippet.Exporter]bool{},
+	}
 }
 
 // Set opens the given endpoints and closes all others. A failure to listen is logged once and retried on the
@@ -56,7 +61,11 @@ func (s *Servers) Set(exporters []snippet.Exporter) {
 		if s.warned[e] = err != nil; err != nil {
 			continue
 		}
-		srv := &http.Server{Handler: &handler{host: s.host, enums: e.Enums}, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout}
+		srv := &http.Server{
+			Handler:      &handler{host: s.host, enums: e.Enums},
+			ReadTimeout:  requestTimeout,
+			WriteTimeout: requestTimeout,
+		}
 		s.running[e] = srv
 		go func() { _ = srv.Serve(l) }() // returns when the server is closed
 	}
@@ -92,7 +101,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *handler) collect(ctx context.Context) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	events, err := hostio.RunChecked(ctx, h.host, hostio.Command("drbdsetup", "events2", "--now", "--full", "--statistics"))
+	events, err := hostio.RunChecked(ctx, h.host,
+		hostio.Command("drbdsetup", "events2", "--now", "--full", "--statistics"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the DRBD state: %w", err)
 	}

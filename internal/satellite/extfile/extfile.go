@@ -91,7 +91,8 @@ func (p *Placer) Place(ctx context.Context, req link.FilesRequest) (link.FilesRe
 func (p *Placer) inspect(ctx context.Context, f link.ExternalFile) (link.FileState, error) {
 	out := link.FileState{Allowed: p.isAllowed(f.Path)}
 	if !out.Allowed {
-		return out, fmt.Errorf("the satellite does not allow files in %s; add the directory to allowExtFiles in the [files] section of linstor_satellite.toml and restart the satellite", path.Dir(f.Path))
+		return out, fmt.Errorf("the satellite does not allow files in %s; add the directory to allowExtFiles in the "+
+			"[files] section of linstor_satellite.toml and restart the satellite", path.Dir(f.Path))
 	}
 	actual, content, err := p.readActual(ctx, f.Path, f.AltSuffixes)
 	out.Actual, out.Same = actual, err == nil && actual != "" && bytes.Equal(content, f.Content)
@@ -100,7 +101,9 @@ func (p *Placer) inspect(ctx context.Context, f link.ExternalFile) (link.FileSta
 
 // readActual reads a file under its current name, which may have one of the suffixes. The name is empty if
 // the file does not exist.
-func (p *Placer) readActual(ctx context.Context, file string, suffixes []string) (actual string, content []byte, err error) {
+func (p *Placer) readActual(
+	ctx context.Context, file string, suffixes []string,
+) (actual string, content []byte, err error) {
 	for _, s := range append([]string{""}, suffixes...) {
 		if strings.Contains(s, "/") {
 			return "", nil, fmt.Errorf("the suffix %q contains a slash", s)
@@ -119,14 +122,17 @@ func (p *Placer) readActual(ctx context.Context, file string, suffixes []string)
 	return actual, content, nil
 }
 
-func (p *Placer) write(ctx context.Context, f link.ExternalFile, state *link.FileState, records map[string]fileRecord) error {
+func (p *Placer) write(
+	ctx context.Context, f link.ExternalFile, state *link.FileState, records map[string]fileRecord,
+) error {
 	if state.Actual != "" {
 		content, err := p.host.ReadFile(ctx, state.Actual)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", state.Actual, err)
 		}
 		if !records[f.Path].matches(content) {
-			return fmt.Errorf("%s already exists with different content that Holdfast did not write; move it away to install the cluster's file", state.Actual)
+			return fmt.Errorf("%s already exists with different content that Holdfast did not write; "+
+				"move it away to install the cluster's file", state.Actual)
 		}
 	}
 	// Record the file before writing it, so that it is still recognized after a crash in between.
@@ -139,7 +145,11 @@ func (p *Placer) write(ctx context.Context, f link.ExternalFile, state *link.Fil
 	if target == "" {
 		target = f.Path
 	}
-	if err := p.host.WriteFile(ctx, hostio.File{Path: target, Data: f.Content, Exclusive: state.Actual == ""}); err != nil {
+	if err := p.host.WriteFile(ctx, hostio.File{
+		Path:      target,
+		Data:      f.Content,
+		Exclusive: state.Actual == "",
+	}); err != nil {
 		return fmt.Errorf("write %s: %w", target, err)
 	}
 	state.Actual, state.Same = target, true
@@ -147,7 +157,9 @@ func (p *Placer) write(ctx context.Context, f link.ExternalFile, state *link.Fil
 }
 
 // sweep removes the files that were installed earlier and are no longer requested.
-func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, records map[string]fileRecord, out link.FilesResponse) error {
+func (p *Placer) sweep(
+	ctx context.Context, req link.FilesRequest, records map[string]fileRecord, out link.FilesResponse,
+) error {
 	changed := false
 	for _, f := range req.Files {
 		// An existing file with the requested content is adopted.
@@ -182,7 +194,8 @@ func (p *Placer) sweep(ctx context.Context, req link.FilesRequest, records map[s
 // remove removes an installed file and reports whether its record should be deleted.
 func (p *Placer) remove(ctx context.Context, file string, w fileRecord) (forget bool, err error) {
 	if !p.isAllowed(file) {
-		return true, fmt.Errorf("%s was not removed, because the satellite no longer allows files in its directory", file)
+		return true, fmt.Errorf("%s was not removed, because the satellite no longer allows files in its directory",
+			file)
 	}
 	actual, content, err := p.readActual(ctx, file, w.AltSuffixes)
 	switch {

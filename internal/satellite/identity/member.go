@@ -92,12 +92,14 @@ func Open(cfg Config) (*Member, error) {
 	case b != nil:
 		cfg.Log.Info("satellite is a member of a cluster", "identity", m.self.Identity, "cluster", b.cluster)
 	case cfg.Cluster != "":
-		cfg.Log.Info("satellite is not in a cluster; waiting for the cluster in netcom.cluster", "identity", m.self.Identity, "cluster", cfg.Cluster)
+		cfg.Log.Info("satellite is not in a cluster; waiting for the cluster in netcom.cluster", "identity",
+			m.self.Identity, "cluster", cfg.Cluster)
 	case cfg.ClaimTime > 0:
 		cfg.Log.Info("satellite is not in a cluster; the first controller that connects will claim it",
 			"identity", m.self.Identity, "within", cfg.ClaimTime)
 	default:
-		cfg.Log.Info("satellite is not in a cluster; waiting for 'holdfast-satellite join'", "identity", m.self.Identity)
+		cfg.Log.Info("satellite is not in a cluster; waiting for 'holdfast-satellite join'", "identity",
+			m.self.Identity)
 	}
 	return m, nil
 }
@@ -162,7 +164,8 @@ func (m *Member) refresh() (*membership, error) {
 	}
 	b, err := parseMembership(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a valid cluster membership file (%w); run 'holdfast-satellite leave' to remove it",
+		return nil, fmt.Errorf("%s is not a valid cluster membership file (%w); "+
+			"run 'holdfast-satellite leave' to remove it",
 			filepath.Join(m.cfg.Dir, clusterFile), err)
 	}
 	m.raw, m.membership = raw, b
@@ -228,11 +231,16 @@ func (m *Member) Claim(chain []*x509.Certificate, c wire.Claim) error {
 	if err != nil {
 		return err
 	}
-	if err := m.saveMembership(membership{Authority: ca.Raw, Certificate: c.Certificate, Since: m.cfg.Now().UTC()}); err != nil {
+	if err := m.saveMembership(membership{
+		Authority:   ca.Raw,
+		Certificate: c.Certificate,
+		Since:       m.cfg.Now().UTC(),
+	}); err != nil {
 		return rejectCaller(err)
 	}
 	if b == nil {
-		m.cfg.Log.Warn("satellite joined a cluster and now rejects all other clusters", "identity", m.self.Identity, "cluster", caller.Cluster)
+		m.cfg.Log.Warn("satellite joined a cluster and now rejects all other clusters", "identity", m.self.Identity,
+			"cluster", caller.Cluster)
 	}
 	return nil
 }

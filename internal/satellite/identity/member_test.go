@@ -32,7 +32,13 @@ func newHost(t *testing.T) *host {
 
 func (h *host) start() *Member {
 	h.t.Helper()
-	m, err := Open(Config{Dir: h.dir, ClaimTime: h.claimTime, Cluster: h.configuredCluster, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return h.now }})
+	m, err := Open(Config{
+		Dir:       h.dir,
+		ClaimTime: h.claimTime,
+		Cluster:   h.configuredCluster,
+		Log:       slog.New(slog.DiscardHandler),
+		Now:       func() time.Time { return h.now },
+	})
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -119,7 +125,8 @@ func TestFirstClaimWins(t *testing.T) {
 		if _, err := m.Admit(controllerChain(t, home, h.now)); err != nil {
 			t.Errorf("%s: the cluster's own controller was rejected: %v", name, err)
 		}
-		if got, err := home.IdentifySatellite(satelliteChain(t, m), h.now); err != nil || got.Affiliation != pki.Member || got.Identity != m.self.Identity {
+		if got, err := home.IdentifySatellite(satelliteChain(t, m), h.now); err != nil ||
+			got.Affiliation != pki.Member || got.Identity != m.self.Identity {
 			t.Errorf("%s: the satellite presents %+v, %v", name, got, err)
 		}
 	}
@@ -192,7 +199,8 @@ func TestJoinToken(t *testing.T) {
 	if err := claim(t, home, m, h.now); err == nil {
 		t.Fatal("a satellite that requires a token was claimed without one")
 	}
-	if seen, _ := home.IdentifySatellite(satelliteChain(t, m), h.now); home.VerifyJoinToken(seen, "node-uuid", h.now) == nil {
+	if seen, _ := home.IdentifySatellite(satelliteChain(t, m), h.now); home.VerifyJoinToken(seen, "node-uuid",
+		h.now) == nil {
 		t.Error("a node without a token is treated as invited")
 	}
 	token, err := home.NewJoinToken("node-uuid", h.now.Add(time.Hour))
@@ -212,7 +220,8 @@ func TestJoinToken(t *testing.T) {
 	if err := home.VerifyJoinToken(seen, "node-uuid", h.now); err != nil {
 		t.Errorf("the invited node was rejected: %v", err)
 	}
-	if home.VerifyJoinToken(seen, "another", h.now) == nil || home.VerifyJoinToken(seen, "node-uuid", h.now.Add(2*time.Hour)) == nil {
+	if home.VerifyJoinToken(seen, "another", h.now) == nil ||
+		home.VerifyJoinToken(seen, "node-uuid", h.now.Add(2*time.Hour)) == nil {
 		t.Error("the token is valid for another node or after it expired")
 	}
 	if err := claim(t, other, m, h.now); connState(err) != model.ConnOtherController {
@@ -289,7 +298,8 @@ func TestClockSkew(t *testing.T) {
 		}
 	}
 	later := h.now.Add(3 * 365 * 24 * time.Hour)
-	if got, err := a.IdentifySatellite(satelliteChain(t, m), later); err != nil || got.Affiliation != pki.Member || !got.Renew {
+	if got, err := a.IdentifySatellite(satelliteChain(t, m), later); err != nil || got.Affiliation != pki.Member ||
+		!got.Renew {
 		t.Errorf("after three years the satellite is identified as %+v, %v", got, err)
 	}
 	if got, _ := a.IdentifySatellite(satelliteChain(t, m), h.now.Add(24*time.Hour)); got.Renew {

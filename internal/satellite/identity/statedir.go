@@ -35,7 +35,8 @@ func loadOrCreateKey(dir string, log *slog.Logger) (*ecdsa.PrivateKey, error) {
 		return key, nil
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		log.Error("cannot read the satellite's identity; generating a new one, which the cluster must accept with 'node adopt'", "err", err)
+		log.Error("cannot read the satellite's identity; generating a new one, "+
+			"which the cluster must accept with 'node adopt'", "err", err)
 		if err := os.Rename(path, path+".damaged"); err != nil {
 			return nil, fmt.Errorf("rename the corrupt identity file: %w", err)
 		}
@@ -187,7 +188,8 @@ func Leave(dir string, force bool) error {
 			return fmt.Errorf("%w; use --force to leave without checking for volumes", err)
 		}
 		if len(names) > 0 {
-			return fmt.Errorf("this node has %d resources, including %s; delete or move them first, or use --force to keep the volumes without a controller to manage them", len(names), names[0])
+			return fmt.Errorf("this node has %d resources, including %s; delete or move them first, "+
+				"or use --force to keep the volumes without a controller to manage them", len(names), names[0])
 		}
 	}
 	return removeMembership(dir)
@@ -196,5 +198,6 @@ func Leave(dir string, force bool) error {
 // removeMembership deletes the files that tie the satellite to a cluster. It keeps the desired state, because
 // the volumes may be in use.
 func removeMembership(dir string) error {
-	return atomicfile.Remove(filepath.Join(dir, tokenFile), filepath.Join(dir, FenceFile), filepath.Join(dir, clusterFile))
+	return atomicfile.Remove(filepath.Join(dir, tokenFile), filepath.Join(dir, FenceFile),
+		filepath.Join(dir, clusterFile))
 }

@@ -21,10 +21,19 @@ func TestGoalOf(t *testing.T) {
 		{"diskful replica", link.Resource{}, link.Volume{}, layer.GoalUp, false},
 		{"diskless replica", link.Resource{Diskless: true, DRBD: &link.DRBD{}}, link.Volume{}, layer.GoalUp, false},
 		{"inactive replica", link.Resource{Inactive: true}, link.Volume{}, layer.GoalUp, false},
-		{"disk being removed", link.Resource{Diskless: true, DRBD: mayKeep}, link.Volume{Drop: true}, layer.GoalDrop, true},
-		{"removed disk that is needed again", link.Resource{Diskless: true, DRBD: mayKeep}, link.Volume{}, layer.GoalSpare, false},
+		{"disk being removed", link.Resource{
+			Diskless: true,
+			DRBD:     mayKeep,
+		}, link.Volume{Drop: true}, layer.GoalDrop, true},
+		{"removed disk that is needed again", link.Resource{
+			Diskless: true,
+			DRBD:     mayKeep,
+		}, link.Volume{}, layer.GoalSpare, false},
 		{"deleted volume", link.Resource{}, link.Volume{Delete: true}, layer.GoalDestroy, true},
-		{"deleted volume on a disk being removed", link.Resource{Diskless: true, DRBD: mayKeep}, link.Volume{Delete: true, Drop: true}, layer.GoalDestroy, true},
+		{"deleted volume on a disk being removed", link.Resource{
+			Diskless: true,
+			DRBD:     mayKeep,
+		}, link.Volume{Delete: true, Drop: true}, layer.GoalDestroy, true},
 		{"deleted replica", link.Resource{Delete: true}, link.Volume{}, layer.GoalDestroy, true},
 	} {
 		if got := layer.GoalOf(&c.resource, &c.volume); got != c.goal || got.RemovesStorage() != c.removesStorage {

@@ -11,7 +11,8 @@ import (
 type Identifier interface {
 	// Identity reads the on-disk UUID of a volume's device. lower is the path of the device below the layer,
 	// and observed is the result of Scan. It returns an error if the device has no UUID.
-	Identity(ctx context.Context, h hostio.Host, observed any, resource string, volume int, lower string) (string, error)
+	Identity(ctx context.Context, h hostio.Host, observed any, resource string, volume int,
+		lower string) (string, error)
 }
 
 // Adopter is implemented by layers whose devices do not carry the volume's UUID. Such a layer recognizes

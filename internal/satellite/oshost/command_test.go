@@ -139,7 +139,7 @@ func TestRunStopsOnCancel(t *testing.T) {
 	go func() {
 		defer cancel()
 		for {
-			if data, err := os.ReadFile(pidFile); err == nil && len(data) > 0 || t.Context().Err() != nil {
+			if data, err := os.ReadFile(pidFile); (err == nil && len(data) > 0) || t.Context().Err() != nil {
 				return
 			}
 		}
@@ -190,7 +190,8 @@ func TestUnkillableDoesNotBlock(t *testing.T) {
 	}
 	h := &Host{Grace: time.Millisecond}
 	never := make(chan error)
-	if err := h.kill(p.Process.Pid, never, ErrNoProgress); !errors.Is(err, ErrUnkillable) || !errors.Is(err, ErrNoProgress) {
+	if err := h.kill(p.Process.Pid, never, ErrNoProgress); !errors.Is(err, ErrUnkillable) ||
+		!errors.Is(err, ErrNoProgress) {
 		t.Errorf("error = %v", err)
 	}
 	if err := p.Wait(); err == nil {

@@ -101,7 +101,7 @@ func (d *disk) DataRanges(yield func(offset, length int64) bool) error {
 // ZeroRange makes a range read as zeroes.
 func (d *disk) ZeroRange(off, length int64) error {
 	err := unix.Fallocate(int(d.f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, length)
-	if err == nil || !errors.Is(err, unix.EOPNOTSUPP) && !errors.Is(err, unix.EINVAL) {
+	if err == nil || (!errors.Is(err, unix.EOPNOTSUPP) && !errors.Is(err, unix.EINVAL)) {
 		return err
 	}
 	// Thin volumes cannot punch holes. Write zeros only over nonzero data, to avoid filling the pool.

@@ -36,7 +36,9 @@ type Freezer struct {
 
 // Freeze syncs and freezes the file system on a block device for at most limit. It returns a nil thaw
 // if there is nothing to freeze. If ctx ends first, the file system is thawed as soon as the kernel allows.
-func (f Freezer) Freeze(ctx context.Context, device string, limit time.Duration) (thaw func(context.Context) error, err error) {
+func (f Freezer) Freeze(
+	ctx context.Context, device string, limit time.Duration,
+) (thaw func(context.Context) error, err error) {
 	name, err := kernelName(device)
 	if err != nil || fileSystemOf(name) == "" || isLogicalVolume(name) {
 		return nil, err
@@ -151,7 +153,8 @@ func RunFreeze(args []string, in io.Reader, out io.Writer) error {
 		return fmt.Errorf("time limit: %w", err)
 	}
 	// SIGPIPE would otherwise kill the helper between freeze and thaw if the satellite has died.
-	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
+	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP,
+		syscall.SIGPIPE)
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

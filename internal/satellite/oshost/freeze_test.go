@@ -124,7 +124,8 @@ func TestFreezeSkipsReadOnlyAndFrozen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, f := prepare(t), Freezer{Dir: t.TempDir()}
-			if thaw, err := f.Freeze(t.Context(), m.device, time.Hour); thaw != nil || errors.Join(err, f.ThawAbandoned()) != nil {
+			if thaw, err := f.Freeze(t.Context(), m.device, time.Hour); thaw != nil ||
+				errors.Join(err, f.ThawAbandoned()) != nil {
 				t.Fatalf("Freeze froze the file system or failed: %v", err)
 			}
 			m.wantFrozen(name == "frozen by the user")

@@ -23,7 +23,8 @@ func (r *recorder) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 }
 
 func TestGuard(t *testing.T) {
-	const request = `{"AfterMS":3600000,"Argvs":[["drbdsetup","resume-io","1000"],["drbdsetup","resume-io","1001"]]}` + "\n"
+	const request = `{"AfterMS":3600000,"Argvs":[["drbdsetup","resume-io","1000"],["drbdsetup","resume-io","1001"]]}` +
+		"\n"
 	const both = "drbdsetup resume-io 1000, drbdsetup resume-io 1001"
 	for name, tc := range map[string]struct{ in, want string }{
 		"the satellite resumed I/O":                          {request + releasedLine, ""},

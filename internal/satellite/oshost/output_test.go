@@ -13,7 +13,11 @@ import (
 // TestOpenOutput checks that the output of a failed command never appears complete, and that Close stops a
 // command.
 func TestOpenOutput(t *testing.T) {
-	for script, wantErr := range map[string]string{"printf yy": "", "printf yy; echo broken >&2; exit 1": "broken", "yes yy": ""} {
+	for script, wantErr := range map[string]string{
+		"printf yy":                          "",
+		"printf yy; echo broken >&2; exit 1": "broken",
+		"yes yy":                             "",
+	} {
 		r, err := New().OpenOutput(t.Context(), hostio.Command("sh", "-c", script))
 		if err != nil {
 			t.Fatal(err)

@@ -78,7 +78,8 @@ func (d *disk) mappings() ([]mapping, error) {
 	req := &fiemap{}
 	for start := int64(0); start < d.size; {
 		req.start, req.length, req.flags, req.count = uint64(start), uint64(d.size-start), fiemapSync, fiemapBatch
-		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, d.f.Fd(), fiemapRequest, uintptr(unsafe.Pointer(req))); errno != 0 {
+		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, d.f.Fd(), fiemapRequest,
+			uintptr(unsafe.Pointer(req))); errno != 0 {
 			return nil, fmt.Errorf("read the extent map of %s: %w", d.f.Name(), errno)
 		}
 		if req.mapped == 0 {
@@ -88,7 +89,8 @@ func (d *disk) mappings() ([]mapping, error) {
 		for _, e := range req.extents[:req.mapped] {
 			// An extent that is allocated but unwritten reads as zeros, like a hole.
 			if e.flags&fiemapUnwritten == 0 {
-				out = append(out, mapping{int64(e.logical), int64(e.physical), int64(e.length), e.flags&fiemapInexact == 0})
+				out = append(out, mapping{int64(e.logical), int64(e.physical), int64(e.length),
+					e.flags&fiemapInexact == 0})
 			}
 			start, last = int64(e.logical+e.length), e.flags&fiemapLast != 0
 		}

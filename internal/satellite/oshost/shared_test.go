@@ -23,10 +23,18 @@ func TestUnshared(t *testing.T) {
 	}{
 		"same":                     {base, nil},
 		"split into other extents": {[]mapping{{0, 1000, 40, true}, {40, 1040, 60, true}, {200, 1200, 100, true}}, nil},
-		"partly overwritten":       {[]mapping{{0, 1000, 40, true}, {40, 5000, 20, true}, {60, 1060, 40, true}, {200, 1200, 100, true}}, []hostio.Extent{{Offset: 40, Length: 20}}},
-		"allocated and freed":      {[]mapping{{0, 1000, 100, true}, {100, 7000, 50, true}}, []hostio.Extent{{Offset: 100, Length: 50}, {Offset: 200, Length: 100}}},
-		"not allocated yet":        {[]mapping{{0, 1000, 100, false}, {200, 1200, 100, true}}, []hostio.Extent{{Offset: 0, Length: 100}}},
-		"beyond the image":         {[]mapping{{0, 1000, 100, true}, {200, 1200, 100, true}, {300, 9000, 100, true}}, []hostio.Extent{{Offset: 300, Length: 50}}},
+		"partly overwritten": {
+			[]mapping{{0, 1000, 40, true}, {40, 5000, 20, true}, {60, 1060, 40, true}, {200, 1200, 100, true}},
+			[]hostio.Extent{{Offset: 40, Length: 20}},
+		},
+		"allocated and freed": {[]mapping{{0, 1000, 100, true}, {100, 7000, 50, true}}, []hostio.Extent{{
+			Offset: 100,
+			Length: 50,
+		}, {Offset: 200, Length: 100}}},
+		"not allocated yet": {[]mapping{{0, 1000, 100, false}, {200, 1200, 100, true}},
+			[]hostio.Extent{{Offset: 0, Length: 100}}},
+		"beyond the image": {[]mapping{{0, 1000, 100, true}, {200, 1200, 100, true}, {300, 9000, 100, true}},
+			[]hostio.Extent{{Offset: 300, Length: 50}}},
 	} {
 		if diff := cmp.Diff(c.want, unshared(base, c.now, 350)); diff != "" {
 			t.Errorf("%s:\n%s", name, diff)

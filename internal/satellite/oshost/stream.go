@@ -72,7 +72,8 @@ func (h *Host) runInto(ctx context.Context, c hostio.Cmd, stdout io.Writer) erro
 	if p.ProcessState.Success() {
 		return nil
 	}
-	return fmt.Errorf("run %s: failed with exit code %d: %s", c.Argv[0], p.ProcessState.ExitCode(), strings.TrimSpace(string(stderr.buf)))
+	return fmt.Errorf("run %s: failed with exit code %d: %s",
+		c.Argv[0], p.ProcessState.ExitCode(), strings.TrimSpace(string(stderr.buf)))
 }
 
 // lineWriter delivers complete lines until it is stopped.

@@ -34,7 +34,8 @@ func TestStreamDeliversLines(t *testing.T) {
 	h := oshost.New()
 	defer h.Wait()
 	var got []string
-	err := h.Stream(context.Background(), script(`printf 'one\ntwo\n\nthr'; printf 'ee\nhalf'; echo wrong >&2; exit 3`), func(l string) { got = append(got, l) })
+	err := h.Stream(context.Background(), script(`printf 'one\ntwo\n\nthr'; printf 'ee\nhalf'; echo wrong >&2; exit 3`),
+		func(l string) { got = append(got, l) })
 	if want := []string{"one", "two", "", "three"}; !slices.Equal(got, want) {
 		t.Errorf("lines %q, want %q", got, want)
 	}
@@ -66,13 +67,16 @@ func TestStreamStopsOnCancel(t *testing.T) {
 	for _, pid := range pids {
 		waitForExit(t, pid)
 	}
-	if err := h.Stream(ctx, script("echo no"), func(string) { t.Error("the command was run") }); !errors.Is(err, context.Canceled) {
+	if err := h.Stream(ctx, script("echo no"), func(string) {
+		t.Error("the command was run")
+	}); !errors.Is(err, context.Canceled) {
 		t.Errorf("stream with a canceled context: %v", err)
 	}
 }
 
 func TestStreamFailsForMissingTool(t *testing.T) {
-	if err := oshost.New().Stream(context.Background(), hostio.Command("no-such-tool-here"), func(string) {}); err == nil {
+	if err := oshost.New().Stream(context.Background(), hostio.Command("no-such-tool-here"),
+		func(string) {}); err == nil {
 		t.Error("no error")
 	}
 }

@@ -176,5 +176,6 @@ func unitStates(ctx context.Context, h hostio.Host, unit string) ([]string, erro
 
 // isActiveState reports whether a unit state means running, starting or stopping.
 func isActiveState(state string) bool {
-	return slices.Contains([]string{"ActiveState=active", "ActiveState=activating", "ActiveState=reloading", "ActiveState=deactivating"}, state)
+	return slices.Contains([]string{"ActiveState=active", "ActiveState=activating", "ActiveState=reloading",
+		"ActiveState=deactivating"}, state)
 }

@@ -43,7 +43,8 @@ func command(e reactor.Entry, resource string, op action) hostio.Cmd {
 	case e.Agent != nil:
 		a := e.Agent
 		env := []string{"OCF_ROOT=" + ocfRoot, "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=0",
-			"OCF_RESOURCE_PROVIDER=" + a.Vendor, "OCF_RESOURCE_TYPE=" + a.Type, "OCF_RESOURCE_INSTANCE=" + a.Instance + "_" + resource}
+			"OCF_RESOURCE_PROVIDER=" + a.Vendor, "OCF_RESOURCE_TYPE=" + a.Type,
+			"OCF_RESOURCE_INSTANCE=" + a.Instance + "_" + resource}
 		for _, p := range a.Params {
 			env = append(env, "OCF_RESKEY_"+p.Name+"="+p.Value)
 		}

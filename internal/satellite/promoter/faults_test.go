@@ -17,7 +17,8 @@ import (
 
 // gatewayLikeFile is a promoter configuration like that of a gateway target: its services outlive the
 // satellite and stop when the file is removed.
-const gatewayLikeFile = webFile + "stop-services-on-exit = true\non-drbd-demote-failure = \"reboot\"\n[promoter.metadata]\n" + snippet.GatewayKey + " = 1\n"
+const gatewayLikeFile = webFile + "stop-services-on-exit = true\non-drbd-demote-failure = \"reboot\"\n" +
+	"[promoter.metadata]\n" + snippet.GatewayKey + " = 1\n"
 
 // TestPromoterCatchesUpAfterRestart checks that changes made while the satellite was down are handled when it
 // restarts.
@@ -30,8 +31,12 @@ func TestPromoterCatchesUpAfterRestart(t *testing.T) {
 			c.writeConfig(node, strings.Replace(gatewayLikeFile, "web.service", "shop.service", 1))
 		},
 			[]string{"fs_data", "ip_data", "shop.service"}},
-		"file broken":  {func(c *promoterCluster, node string) { c.writeConfig(node, "[[promoter") }, []string{"fs_data", "ip_data", "web.service"}},
-		"file removed": {func(c *promoterCluster, node string) { _ = c.Node(node).Machine.Remove(c.t.Context(), webPath) }, nil},
+		"file broken": {func(c *promoterCluster, node string) {
+			c.writeConfig(node, "[[promoter")
+		}, []string{"fs_data", "ip_data", "web.service"}},
+		"file removed": {func(c *promoterCluster, node string) {
+			_ = c.Node(node).Machine.Remove(c.t.Context(), webPath)
+		}, nil},
 		"demoted": {func(c *promoterCluster, node string) {
 			unmount := hostio.Cmd{Argv: []string{"/usr/lib/ocf/resource.d/heartbeat/Filesystem", "stop"},
 				Env: []string{"OCF_RESOURCE_INSTANCE=fs_data", "OCF_RESKEY_device=" + clustertest.DRBDDevice}}
@@ -140,7 +145,8 @@ func TestSatelliteResumesNothingWithoutQuorum(t *testing.T) {
 		}
 		peer := c.activeNode(time.Minute)
 		c.StartPromoter(node)
-		if active := c.activeNode(10 * time.Second); active != peer || !slices.Contains(clustertest.OtherNodes(node), active) {
+		if active := c.activeNode(10 * time.Second); active != peer ||
+			!slices.Contains(clustertest.OtherNodes(node), active) {
 			t.Errorf("the services ran on %q, but run on %q after the satellite of %s restarted", peer, active, node)
 		}
 	})

@@ -73,12 +73,14 @@ func (w worker) fence(ctx context.Context) {
 			w.log.Warn("failed to abort client connections", "err", err)
 		}
 	}
-	if _, err := hostio.RunChecked(ctx, w.host, hostio.Command("drbdsetup", "secondary", "--force", w.cfg.Resource)); err != nil {
+	if _, err := hostio.RunChecked(ctx, w.host,
+		hostio.Command("drbdsetup", "secondary", "--force", w.cfg.Resource)); err != nil {
 		w.log.Error("forced demotion failed; I/O stays suspended", "err", err)
 		return
 	}
 	if err := w.renewConnections(ctx); err != nil {
-		w.log.Error("replicas may differ in unacknowledged writes; run 'drbdadm verify' when they are connected", "err", err)
+		w.log.Error("replicas may differ in unacknowledged writes; run 'drbdadm verify' when they are connected", "err",
+			err)
 	}
 	if !slices.ContainsFunc(w.cfg.Start, isNFSServer) {
 		return

@@ -88,7 +88,8 @@ func (s *supervisor) reactorTarget() reactor.Entry {
 func (s *supervisor) hasUnrecordedServices(ctx context.Context) bool {
 	foreign, err := IsRunning(ctx, s.host, s.reactorTarget(), s.cfg.Resource)
 	if foreign {
-		s.log.Warn("services were started by drbd-reactor, which is no longer running; stop its target so that the satellite can manage them", "target", s.reactorTarget().Unit)
+		s.log.Warn("services were started by drbd-reactor, which is no longer running; "+
+			"stop its target so that the satellite can manage them", "target", s.reactorTarget().Unit)
 	}
 	unknown := err != nil && !hostio.IsNotInstalled(err)
 	if foreign || unknown || s.promotedBySystemd(ctx) {

@@ -25,7 +25,8 @@ func shortenGracePeriod(ctx context.Context, h hostio.Host) error {
 	}
 	threads, err := h.ReadFile(ctx, nfsdDir+"threads")
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, err := h.Run(ctx, hostio.Command("mount", "-t", "nfsd", "nfsd", strings.TrimSuffix(nfsdDir, "/"))); err != nil {
+		if _, err := h.Run(ctx,
+			hostio.Command("mount", "-t", "nfsd", "nfsd", strings.TrimSuffix(nfsdDir, "/"))); err != nil {
 			return ignoreNotInstalled(err)
 		}
 		threads, err = h.ReadFile(ctx, nfsdDir+"threads")
@@ -34,7 +35,10 @@ func shortenGracePeriod(ctx context.Context, h hostio.Host) error {
 		return ignoreNotInstalled(err)
 	}
 	for _, file := range []string{"nfsv4leasetime", "nfsv4gracetime"} {
-		if _, err := hostio.RunChecked(ctx, h, hostio.Cmd{Argv: []string{"dd", "status=none", "of=" + nfsdDir + file}, Stdin: []byte(reclaimSeconds + "\n")}); err != nil {
+		if _, err := hostio.RunChecked(ctx, h, hostio.Cmd{
+			Argv:  []string{"dd", "status=none", "of=" + nfsdDir + file},
+			Stdin: []byte(reclaimSeconds + "\n"),
+		}); err != nil {
 			return err
 		}
 	}

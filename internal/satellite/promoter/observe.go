@@ -17,7 +17,9 @@ const exitUnknown = 10
 
 // observeResource returns the DRBD state that the promoter needs. known is false if the resource does not
 // exist in the kernel.
-func observeResource(ctx context.Context, h hostio.Host, resource string) (seen reactor.Observation, known bool, err error) {
+func observeResource(
+	ctx context.Context, h hostio.Host, resource string,
+) (seen reactor.Observation, known bool, err error) {
 	s, known, err := queryState(ctx, h, resource)
 	if !known || err != nil {
 		return seen, false, err
@@ -36,7 +38,10 @@ func queryState(ctx context.Context, h hostio.Host, resource string) (s drbdlaye
 		return s, false, nil
 	}
 	if r.ExitCode != 0 {
-		return s, false, fmt.Errorf("query the state of resource %s: %w", resource, &hostio.ExitError{Cmd: c, Result: r})
+		return s, false, fmt.Errorf("query the state of resource %s: %w", resource, &hostio.ExitError{
+			Cmd:    c,
+			Result: r,
+		})
 	}
 	return drbdlayer.ReadEvents(string(r.Stdout)).State(resource)
 }

@@ -76,7 +76,11 @@ const (
 
 // Run manages all services that the node's files configure, until the context is canceled.
 func Run(ctx context.Context, cfg Config) {
-	m := &manager{cfg: cfg, loader: configLoader{host: cfg.Host, log: cfg.Log}, supervisors: map[string]*activeSupervisor{}}
+	m := &manager{
+		cfg:         cfg,
+		loader:      configLoader{host: cfg.Host, log: cfg.Log},
+		supervisors: map[string]*activeSupervisor{},
+	}
 	m.loadRecords(ctx)
 	watching := false
 	for ctx.Err() == nil {
@@ -163,8 +167,19 @@ func (m *manager) reconcile(ctx context.Context) error {
 // startSupervisor starts a supervisor that replaces the resource's previous supervisor.
 func (m *manager) startSupervisor(ctx context.Context, s reactor.Service, purpose task) {
 	log := m.cfg.Log.With("resource", s.Resource)
-	sup := &activeSupervisor{done: make(chan struct{}), task: purpose, supervisor: &supervisor{worker: worker{cfg: &s, host: m.cfg.Host, log: log}, state: reactor.State{Phase: reactor.Standby},
-		blockReason: m.blockReason, node: m.cfg.Node, isManaged: m.cfg.IsManaged, wake: make(chan struct{}, 1), outcome: make(chan reactor.Outcome, 1)}}
+	sup := &activeSupervisor{
+		done: make(chan struct{}),
+		task: purpose,
+		supervisor: &supervisor{
+			worker:      worker{cfg: &s, host: m.cfg.Host, log: log},
+			state:       reactor.State{Phase: reactor.Standby},
+			blockReason: m.blockReason,
+			node:        m.cfg.Node,
+			isManaged:   m.cfg.IsManaged,
+			wake:        make(chan struct{}, 1),
+			outcome:     make(chan reactor.Outcome, 1),
+		},
+	}
 	ctx, sup.terminate = context.WithCancel(ctx)
 	m.mu.Lock()
 	previous := m.supervisors[s.Resource]
@@ -216,7 +231,7 @@ func (m *manager) shutdown() {
 	for _, sup := range m.supervisors {
 		wg.Go(func() {
 			<-sup.done
-			stopPending := sup.state.Phase == reactor.Stopping || sup.task == taskCleanUp && sup.cfg.StopOnRemoval
+			stopPending := sup.state.Phase == reactor.Stopping || (sup.task == taskCleanUp && sup.cfg.StopOnRemoval)
 			if hostStopping || sup.cfg.StopOnExit || stopPending {
 				ctx, cancel := context.WithTimeout(context.Background(), exitTimeout)
 				defer cancel()

@@ -32,7 +32,10 @@ func newPromoterCluster(t *testing.T, file string) *promoterCluster {
 	t.Helper()
 	c := clustertest.WithDRBD(t, 3)
 	c.Must("PUT", "/v1/resource-groups/three", v1.ResourceGroupModify{OverrideProps: map[string]string{
-		"DrbdOptions/Resource/auto-promote": "no", "DrbdOptions/Resource/quorum": "majority", "DrbdOptions/Resource/on-no-quorum": "io-error"}})
+		"DrbdOptions/Resource/auto-promote": "no",
+		"DrbdOptions/Resource/quorum":       "majority",
+		"DrbdOptions/Resource/on-no-quorum": "io-error",
+	}})
 	c.Spawn("three", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 	p := &promoterCluster{clustertest.NewPromoterCluster(c), t}
@@ -46,7 +49,10 @@ func newPromoterCluster(t *testing.T, file string) *promoterCluster {
 
 func (c *promoterCluster) writeConfig(node, text string) {
 	c.t.Helper()
-	if err := c.Node(node).Machine.WriteFile(c.t.Context(), hostio.File{Path: webPath, Data: []byte(text)}); err != nil {
+	if err := c.Node(node).Machine.WriteFile(c.t.Context(), hostio.File{
+		Path: webPath,
+		Data: []byte(text),
+	}); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -204,7 +210,8 @@ func TestReactorStopIsNotUndone(t *testing.T) {
 		c := newPromoterCluster(t, "")
 		defer c.Close()
 		mustRun := func(argv ...string) {
-			if _, err := hostio.RunChecked(t.Context(), c.Node("n1").Machine.Observer(), hostio.Command(argv...)); err != nil {
+			if _, err := hostio.RunChecked(t.Context(), c.Node("n1").Machine.Observer(),
+				hostio.Command(argv...)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -241,7 +248,10 @@ func TestReactorCommands(t *testing.T) {
 		steps := []struct{ args, want string }{
 			{"ls", "Promoter: data; starts ocf.rs@fs_data.service web.service"},
 			{"status", "currently active on this node\n● drbd-services@data.target\n● ├─ drbd-promote@data.service"},
-			{"status --json web", `"drbd_resource":"data","path":"` + webPath + `","enabled":true,"primary_on":"` + first + `","target":{"name":"drbd-services@data.target","status":"active"`},
+			{
+				"status --json web", `"drbd_resource":"data","path":"` + webPath + `","enabled":true,"primary_on":"` +
+					first + `","target":{"name":"drbd-services@data.target","status":"active"`,
+			},
 			{"status -r other", ""},
 			{"cat web.toml", "web.service"},
 			{"evict web", "took over"},
@@ -294,7 +304,8 @@ func TestEditAndStartUntil(t *testing.T) {
 				return host.WriteFile(ctx, hostio.File{Path: file, Data: []byte(text)})
 			}}, []string{"edit", "web"})
 		}
-		if validErr, invalidErr := edit(strings.Replace(webFile, "web.service", "shop.service", 1)), edit("[[promoter"); validErr != nil || invalidErr == nil {
+		if validErr, invalidErr := edit(strings.Replace(webFile, "web.service", "shop.service", 1)),
+			edit("[[promoter"); validErr != nil || invalidErr == nil {
 			t.Errorf("editing a valid file: %v; an invalid file: %v", validErr, invalidErr)
 		}
 		_, err := c.reactor("n1", "start-until", "shop.service", "web")

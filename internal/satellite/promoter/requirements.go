@@ -28,9 +28,14 @@ func requirementsOf(a *reactor.Agent) requirements {
 	case "nvmet-port":
 		return requirements{modules: []string{"nvmet_tcp"}}
 	case "iSCSITarget":
-		return map[string]requirements{"": {modules: []string{"iscsi_target_mod"}}, "lio-t": {modules: []string{"iscsi_target_mod"}},
-			"lio": {binary: "tcm_node", pkg: "lio-utils"}, "tgt": {binary: "tgtadm", pkg: "tgt"},
-			"iet": {binary: "ietadm", pkg: "iscsitarget"}, "scst": {binary: "scstadmin", pkg: "scstadmin"}}[a.Param("implementation")]
+		return map[string]requirements{
+			"":      {modules: []string{"iscsi_target_mod"}},
+			"lio-t": {modules: []string{"iscsi_target_mod"}},
+			"lio":   {binary: "tcm_node", pkg: "lio-utils"},
+			"tgt":   {binary: "tgtadm", pkg: "tgt"},
+			"iet":   {binary: "ietadm", pkg: "iscsitarget"},
+			"scst":  {binary: "scstadmin", pkg: "scstadmin"},
+		}[a.Param("implementation")]
 	}
 	return requirements{}
 }
@@ -68,8 +73,10 @@ func checkAgent(ctx context.Context, h hostio.Host, a *reactor.Agent) error {
 		if exists("/sys/module/" + module) {
 			continue
 		}
-		if r, err := h.Run(ctx, hostio.Command("modprobe", "--dry-run", "--quiet", module)); err == nil && r.ExitCode != 0 {
-			return fmt.Errorf("the running kernel has no module %s; install the kernel package that provides it", module)
+		if r, err := h.Run(ctx, hostio.Command("modprobe", "--dry-run", "--quiet", module)); err == nil &&
+			r.ExitCode != 0 {
+			return fmt.Errorf("the running kernel has no module %s; install the kernel package that provides it",
+				module)
 		}
 	}
 	if ip, err := netip.ParseAddr(a.Param("ip")); err == nil && a.Type == "IPaddr2" {

@@ -89,7 +89,7 @@ func (s *supervisor) step(ctx context.Context) time.Duration {
 		return 0
 	}
 	promotedInStandby := s.state.Phase == reactor.Standby && seen.Primary && seen.Blocked == ""
-	if inherits || promotedInStandby && s.hasUnrecordedServices(ctx) {
+	if inherits || (promotedInStandby && s.hasUnrecordedServices(ctx)) {
 		s.state = reactor.Resume(seen)
 		s.startAsync(ctx, true)
 		return monitorInterval

@@ -172,7 +172,10 @@ func (w worker) runFailureAction(ctx context.Context) {
 	if err != nil && mode == "immediate" {
 		// If systemd does not work, use the kernel's SysRq trigger.
 		key := map[string]string{"reboot": "b", "poweroff": "o"}[action]
-		_, err = hostio.RunChecked(ctx, w.host, hostio.Cmd{Argv: []string{"tee", "/proc/sysrq-trigger"}, Stdin: []byte(key)})
+		_, err = hostio.RunChecked(ctx, w.host, hostio.Cmd{
+			Argv:  []string{"tee", "/proc/sysrq-trigger"},
+			Stdin: []byte(key),
+		})
 	}
 	if err != nil {
 		w.log.Error("the on-drbd-demote-failure action failed; the node stays in service", "err", err)

@@ -23,15 +23,37 @@ func TestExecute(t *testing.T) {
 		want   string // substring of the expected error; empty for success
 		wantIs error
 	}{
-		"write":                        {step: provider.Step{Write: &hostio.File{Path: "/tmp/a", Exclusive: true}}},
-		"write to a missing directory": {step: provider.Step{Why: "write note", Write: &hostio.File{Path: "/no/a"}}, want: "write note: write /no/a", wantIs: fs.ErrNotExist},
-		"remove":                       {step: provider.Step{Remove: "/tmp/nothing"}},
-		"remove a directory":           {step: provider.Step{Why: "remove note", Remove: "/tmp"}, want: "remove note: remove /tmp"},
-		"expected exit code":           {step: provider.Step{Cmd: &remove, OKExit: []int{3, 5}}},
-		"unexpected exit code":         {step: provider.Step{Why: "remove volume", Cmd: &remove, OKExit: []int{3}}, want: "remove volume: lvremove exited with 5: last line"},
-		"no such tool":                 {step: provider.Step{Why: "try", Cmd: &hostio.Cmd{Argv: []string{"nope"}}}, want: "try: run nope", wantIs: fs.ErrNotExist},
-		"no action":                    {step: provider.Step{Why: "idle"}, want: "idle", wantIs: provider.ErrMalformedStep},
-		"two actions":                  {step: provider.Step{Cmd: &remove, Remove: "/tmp/a"}, want: "exactly one", wantIs: provider.ErrMalformedStep},
+		"write": {step: provider.Step{Write: &hostio.File{Path: "/tmp/a", Exclusive: true}}},
+		"write to a missing directory": {
+			step:   provider.Step{Why: "write note", Write: &hostio.File{Path: "/no/a"}},
+			want:   "write note: write /no/a",
+			wantIs: fs.ErrNotExist,
+		},
+		"remove": {step: provider.Step{Remove: "/tmp/nothing"}},
+		"remove a directory": {
+			step: provider.Step{Why: "remove note", Remove: "/tmp"},
+			want: "remove note: remove /tmp",
+		},
+		"expected exit code": {step: provider.Step{Cmd: &remove, OKExit: []int{3, 5}}},
+		"unexpected exit code": {
+			step: provider.Step{Why: "remove volume", Cmd: &remove, OKExit: []int{3}},
+			want: "remove volume: lvremove exited with 5: last line",
+		},
+		"no such tool": {
+			step:   provider.Step{Why: "try", Cmd: &hostio.Cmd{Argv: []string{"nope"}}},
+			want:   "try: run nope",
+			wantIs: fs.ErrNotExist,
+		},
+		"no action": {
+			step:   provider.Step{Why: "idle"},
+			want:   "idle",
+			wantIs: provider.ErrMalformedStep,
+		},
+		"two actions": {
+			step:   provider.Step{Cmd: &remove, Remove: "/tmp/a"},
+			want:   "exactly one",
+			wantIs: provider.ErrMalformedStep,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := provider.Execute(context.Background(), m, c.step)

@@ -16,7 +16,8 @@ type Snapshotter interface {
 	// complete. haveSource and have are nil if the scan found no such device. The sizes in source and snap
 	// are ignored. It returns an error if the pool does not support snapshots, if the source device is not
 	// the expected volume, or if a foreign device has the snapshot's name. It has no side effects.
-	PlanSnapshot(pool Pool, state PoolState, source Volume, haveSource *Observed, snap Volume, have *Observed) ([]Step, error)
+	PlanSnapshot(pool Pool, state PoolState, source Volume, haveSource *Observed, snap Volume,
+		have *Observed) ([]Step, error)
 	// PlanSnapshotDelete returns the steps that remove a snapshot, or no steps if it no longer exists. Only a
 	// device that carries the snapshot's UUID is removed; any other device of that name causes an error. It
 	// has no side effects.
@@ -25,7 +26,8 @@ type Snapshotter interface {
 	// snapshot. Once the volume exists, PlanRestore returns no steps and Plan takes over. haveSnap is nil if
 	// the scan found no such device. It returns an error if a foreign device has the volume's name or if the
 	// snapshot is not the expected one. It has no side effects.
-	PlanRestore(pool Pool, state PoolState, want Volume, have *Observed, snap Volume, haveSnap *Observed) ([]Step, error)
+	PlanRestore(pool Pool, state PoolState, want Volume, have *Observed, snap Volume,
+		haveSnap *Observed) ([]Step, error)
 }
 
 // Access describes how to read or write the content of a snapshot: run the Open steps, use the device at
@@ -58,7 +60,8 @@ type IncrementalReceiver interface {
 	Shipper
 	// PlanReceiveIncremental is like PlanReceive, but the snapshot initially has the content of base. It has
 	// no side effects.
-	PlanReceiveIncremental(pool Pool, state PoolState, snap Volume, have *Observed, base Volume, haveBase *Observed) (Access, error)
+	PlanReceiveIncremental(pool Pool, state PoolState, snap Volume, have *Observed, base Volume,
+		haveBase *Observed) (Access, error)
 }
 
 // Differ is a Shipper whose storage knows which ranges of a snapshot hold data, so that only those ranges
@@ -77,5 +80,6 @@ type Sender interface {
 	// SendCommand returns the command that writes a snapshot to standard output, and the estimated length of
 	// the stream in bytes. If base is not nil, the stream is incremental, and the command is nil if the
 	// storage cannot relate the two snapshots. The caller must have checked the UUIDs of both.
-	SendCommand(ctx context.Context, h hostio.Host, pool Pool, snap, base *Observed) (cmd *hostio.Cmd, bytes int64, err error)
+	SendCommand(ctx context.Context, h hostio.Host, pool Pool, snap, base *Observed) (cmd *hostio.Cmd,
+		bytes int64, err error)
 }

@@ -25,7 +25,9 @@ func (v Volume) ShouldTakeOver(have *Observed) (bool, error) {
 	if have.SizeKiB >= v.SizeKiB {
 		return true, nil
 	}
-	return false, apierror.New(v1.FailInvalidVolumeSize, "The device %s is too small to be taken over from LINSTOR.", have.Name).
+	return false, apierror.New(v1.FailInvalidVolumeSize, "The device %s is too small to be taken over from LINSTOR.",
+		have.Name).
 		Because("it has %d KiB, the volume needs %d KiB", have.SizeKiB, v.SizeKiB).
-		Fix("Nothing was changed. Check that this is the device that LINSTOR created, and whether a resize was interrupted in LINSTOR.")
+		Fix("Nothing was changed. Check that this is the device that LINSTOR created, " +
+			"and whether a resize was interrupted in LINSTOR.")
 }

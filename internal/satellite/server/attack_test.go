@@ -35,8 +35,16 @@ func startTarget(t *testing.T) target {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		done <- Run(ctx, Config{Listen: "127.0.0.1:0", Host: m.Process(), Node: "n1", StateDir: t.TempDir(), ClaimTime: time.Hour,
-			Workers: 1, Log: slog.New(slog.DiscardHandler), Ready: func(addr string) { ready <- addr }})
+		done <- Run(ctx, Config{
+			Listen:    "127.0.0.1:0",
+			Host:      m.Process(),
+			Node:      "n1",
+			StateDir:  t.TempDir(),
+			ClaimTime: time.Hour,
+			Workers:   1,
+			Log:       slog.New(slog.DiscardHandler),
+			Ready:     func(addr string) { ready <- addr },
+		})
 	}()
 	t.Cleanup(func() { cancel(); <-done })
 	select {
@@ -102,7 +110,12 @@ func (g target) claim(a pki.Authority, cert *tls.Certificate) int {
 }
 
 func newHello(cluster string, epoch uint64) wire.Hello {
-	return wire.Hello{Fence: wire.Fence{Cluster: cluster, Controller: "c", Epoch: epoch}, Version: wire.Version, MinVersion: wire.MinVersion, Node: "n1"}
+	return wire.Hello{
+		Fence:      wire.Fence{Cluster: cluster, Controller: "c", Epoch: epoch},
+		Version:    wire.Version,
+		MinVersion: wire.MinVersion,
+		Node:       "n1",
+	}
 }
 
 // TestUnauthorizedClientsAreRejected simulates a network attacker that connects to the satellite and tries to
@@ -124,13 +137,32 @@ func TestUnauthorizedClientsAreRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := &tls.Certificate{Certificate: [][]byte{der, controller.Certificate[1]}, PrivateKey: key}
-	set := wire.Set{Fence: wire.Fence{Cluster: "x", Controller: "c", Epoch: 1}, Full: true, Number: 1,
-		Pools: []wire.Pool{{Name: "pool", Kind: v1.ProviderKindFile, Backing: "/pool"}},
-		Resources: []wire.Resource{{Name: "evil", UUID: "u", Fingerprint: "f", Stack: []v1.LayerType{v1.LayerTypeStorage},
-			Volumes: []wire.Volume{{UUID: "v", Pool: "pool", SizeKiB: 4096, Create: true}}}}}
-	messages := map[string]any{wire.PathHello: newHello("x", math.MaxUint64), wire.PathApply: set, wire.PathPhysical: wire.PhysicalRequest{},
-		wire.PathPlan: wire.PlanRequest{Set: set}, wire.PathLeave: wire.LeaveRequest{}, wire.PathWatch: wire.Fence{}}
-	for name, cert := range map[string]*tls.Certificate{"no certificate": nil, "another cluster's controller": foreign, "another satellite": node} {
+	set := wire.Set{
+		Fence:  wire.Fence{Cluster: "x", Controller: "c", Epoch: 1},
+		Full:   true,
+		Number: 1,
+		Pools:  []wire.Pool{{Name: "pool", Kind: v1.ProviderKindFile, Backing: "/pool"}},
+		Resources: []wire.Resource{{
+			Name:        "evil",
+			UUID:        "u",
+			Fingerprint: "f",
+			Stack:       []v1.LayerType{v1.LayerTypeStorage},
+			Volumes:     []wire.Volume{{UUID: "v", Pool: "pool", SizeKiB: 4096, Create: true}},
+		}},
+	}
+	messages := map[string]any{
+		wire.PathHello:    newHello("x", math.MaxUint64),
+		wire.PathApply:    set,
+		wire.PathPhysical: wire.PhysicalRequest{},
+		wire.PathPlan:     wire.PlanRequest{Set: set},
+		wire.PathLeave:    wire.LeaveRequest{},
+		wire.PathWatch:    wire.Fence{},
+	}
+	for name, cert := range map[string]*tls.Certificate{
+		"no certificate":               nil,
+		"another cluster's controller": foreign,
+		"another satellite":            node,
+	} {
 		for path, m := range messages {
 			if status, _ := g.send("https", cert, path, m); status == http.StatusOK {
 				t.Errorf("%s succeeded for an unauthorized client (%s)", path, name)

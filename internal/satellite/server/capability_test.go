@@ -25,7 +25,8 @@ func TestSlowProbeDoesNotDelayHandshake(t *testing.T) {
 		os = "second"
 		start := time.Now()
 		if got := c.get(t.Context()).OS; got != "first" || time.Since(start) > probeWait {
-			t.Errorf("during a slow probe, the handshake returned %q after %s, want the cached result within %s", got, time.Since(start), probeWait)
+			t.Errorf("during a slow probe, the handshake returned %q after %s, want the cached result within %s",
+				got, time.Since(start), probeWait)
 		}
 		time.Sleep(delay)
 		synctest.Wait()

@@ -35,7 +35,12 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 			return out, err
 		}
 		for _, s := range steps {
-			out.Steps = append(out.Steps, wire.PlanStep{Command: s.String(), Reason: s.Why, Effect: string(s.Effect), Destructive: s.Destructive})
+			out.Steps = append(out.Steps, wire.PlanStep{
+				Command:     s.String(),
+				Reason:      s.Why,
+				Effect:      string(s.Effect),
+				Destructive: s.Destructive,
+			})
 		}
 		if req.Plan {
 			return out, nil
@@ -52,7 +57,9 @@ func (d devices) Physical(ctx context.Context, req wire.PhysicalRequest) (wire.P
 		Because("the same steps are required repeatedly").Fix("Inspect the devices manually.")
 }
 
-func (d devices) plan(ctx context.Context, creator *physical.Creator, req v1.PhysicalStorageCreate) ([]provider.Step, error) {
+func (d devices) plan(
+	ctx context.Context, creator *physical.Creator, req v1.PhysicalStorageCreate,
+) ([]provider.Step, error) {
 	o, err := creator.Observe(ctx, d.host, req)
 	if err != nil {
 		return nil, err
@@ -68,8 +75,14 @@ func (d devices) list(ctx context.Context) (wire.PhysicalResponse, error) {
 	out := wire.PhysicalResponse{Devices: []wire.PhysicalDevice{}}
 	for _, disk := range disks {
 		n := disk.Node()
-		out.Devices = append(out.Devices, wire.PhysicalDevice{Device: n.Device, SizeBytes: n.Size, Rotational: n.Rotational,
-			Model: n.Model, Serial: n.Serial, WWN: n.WWN})
+		out.Devices = append(out.Devices, wire.PhysicalDevice{
+			Device:     n.Device,
+			SizeBytes:  n.Size,
+			Rotational: n.Rotational,
+			Model:      n.Model,
+			Serial:     n.Serial,
+			WWN:        n.WWN,
+		})
 	}
 	return out, nil
 }

@@ -31,7 +31,8 @@ func (f fenceFile) read() wire.Fence {
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			f.log.Warn("cannot read the fence file; the next controller that connects will be admitted", "path", f.path, "err", err)
+			f.log.Warn("cannot read the fence file; the next controller that connects will be admitted", "path",
+				f.path, "err", err)
 		}
 		return wire.Fence{}
 	}

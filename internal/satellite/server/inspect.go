@@ -24,6 +24,7 @@ func (i inspector) Inspect(ctx context.Context, resource string) (wire.InspectRe
 			return drbd.Inspect(ctx, i.host, &r)
 		}
 	}
-	return wire.InspectResponse{}, apierror.New(v1.FailNotFoundResource, "The satellite does not know resource '%s'.", resource).
+	return wire.InspectResponse{}, apierror.New(v1.FailNotFoundResource, "The satellite does not know resource '%s'.",
+		resource).
 		Because("it has not received the latest instructions yet").Fix("Try again in a moment.")
 }

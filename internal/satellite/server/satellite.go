@@ -96,9 +96,31 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w", cfg.Listen, err)
 	}
-	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: cfg.Layers, Finishers: layers.Finishers(), Log: cfg.Log, Workers: cfg.Workers, Rescan: rescanInterval, AttachOnly: true,
-		Guard: cfg.Guard, Freezer: cfg.Freezer, Disks: cfg.Disks, Remote: openRemote, Offer: backupstream.Offer, Deliver: backupstream.Deliver, StateDir: cfg.StateDir, Node: nodeName(cfg), Version: cfg.Version})
-	cache := &stateCache{path: filepath.Join(cfg.StateDir, identity.DesiredStateFile), log: cfg.Log, agent: ag, dirty: make(chan struct{}, 1)}
+	ag := agent.New(agent.Config{
+		Host:       cfg.Host,
+		Providers:  all.Providers(),
+		Layers:     cfg.Layers,
+		Finishers:  layers.Finishers(),
+		Log:        cfg.Log,
+		Workers:    cfg.Workers,
+		Rescan:     rescanInterval,
+		AttachOnly: true,
+		Guard:      cfg.Guard,
+		Freezer:    cfg.Freezer,
+		Disks:      cfg.Disks,
+		Remote:     openRemote,
+		Offer:      backupstream.Offer,
+		Deliver:    backupstream.Deliver,
+		StateDir:   cfg.StateDir,
+		Node:       nodeName(cfg),
+		Version:    cfg.Version,
+	})
+	cache := &stateCache{
+		path:  filepath.Join(cfg.StateDir, identity.DesiredStateFile),
+		log:   cfg.Log,
+		agent: ag,
+		dirty: make(chan struct{}, 1),
+	}
 	fence := fenceFile{path: filepath.Join(cfg.StateDir, identity.FenceFile), log: cfg.Log}
 	link, handler, err := secureLink(cfg, httplimit.Limit(l, cfg.Log), ag, cache.markDirty, fence)
 	if err != nil {
@@ -117,8 +139,13 @@ func Run(ctx context.Context, cfg Config) error {
 		exporters := drbdmetrics.New(cfg.Host, cfg.Log)
 		defer exporters.Set(nil)
 		// Start the promoter after the node's volumes, because its services depend on them.
-		promoter.Run(gctx, promoter.Config{Host: cfg.Host, Log: cfg.Log, Export: exporters.Set, IsManaged: func(name string) bool { return managesResource(ag, name) },
-			Node: func(ctx context.Context) string { return promoter.NodeName(ctx, cfg.Host) }})
+		promoter.Run(gctx, promoter.Config{
+			Host:      cfg.Host,
+			Log:       cfg.Log,
+			Export:    exporters.Set,
+			IsManaged: func(name string) bool { return managesResource(ag, name) },
+			Node:      func(ctx context.Context) string { return promoter.NodeName(ctx, cfg.Host) },
+		})
 		return nil
 	})
 	g.Go(func() error { return serve(srv, link) })
@@ -154,19 +181,29 @@ func serve(srv *http.Server, l net.Listener) error {
 }
 
 // secureLink wraps the link's listener and handler with TLS and controller authentication.
-func secureLink(cfg Config, l net.Listener, ag *agent.Agent, applied func(wire.Set), fence fenceFile) (net.Listener, http.Handler, error) {
+func secureLink(
+	cfg Config, l net.Listener, ag *agent.Agent, applied func(wire.Set), fence fenceFile,
+) (net.Listener, http.Handler, error) {
 	if cfg.UserTLS != nil {
 		l = tls.NewListener(l, cfg.UserTLS)
 	}
 	if cfg.Plain {
-		cfg.Log.Warn("TLS is disabled: any client that can reach the link's port controls this node's disks", "key", "netcom.plain")
+		cfg.Log.Warn("TLS is disabled: any client that can reach the link's port controls this node's disks", "key",
+			"netcom.plain")
 		return l, ctrllink.Handler(newService(cfg, ag, applied, fence, nil)), nil
 	}
-	m, err := identity.Open(identity.Config{Dir: cfg.StateDir, ClaimTime: cfg.ClaimTime, Cluster: cfg.Cluster, Log: cfg.Log, Now: time.Now})
+	m, err := identity.Open(identity.Config{
+		Dir:       cfg.StateDir,
+		ClaimTime: cfg.ClaimTime,
+		Cluster:   cfg.Cluster,
+		Log:       cfg.Log,
+		Now:       time.Now,
+	})
 	if err != nil {
 		return nil, nil, err
 	}
-	return tls.NewListener(l, m.TLS()), ctrllink.AuthenticatedHandler(m, newService(cfg, ag, applied, fence, m.Leave)), nil
+	return tls.NewListener(l, m.TLS()), ctrllink.AuthenticatedHandler(m,
+		newService(cfg, ag, applied, fence, m.Leave)), nil
 }
 
 // NewService returns the node's end of the link for an agent.
@@ -174,14 +211,32 @@ func NewService(cfg Config, ag *agent.Agent, applied func(wire.Set)) *ctrllink.S
 	return newService(cfg, ag, applied, fenceFile{}, nil)
 }
 
-func newService(cfg Config, ag *agent.Agent, applied func(wire.Set), fence fenceFile, leave func() error) *ctrllink.Service {
+func newService(
+	cfg Config, ag *agent.Agent, applied func(wire.Set), fence fenceFile, leave func() error,
+) *ctrllink.Service {
 	if cfg.Layers == nil {
 		cfg.Layers = layers.Layers(cfg.Handlers...)
 	}
-	capabilities := &capabilityCache{probe: func(ctx context.Context) wire.Welcome { return probeCapabilities(ctx, cfg) }}
-	return ctrllink.New(ctrllink.Config{InitialFence: fence.read(), SaveFence: fence.write,
-		Agent: ag, Physical: devices{cfg.Host}, Inspector: inspector{cfg.Host, ag}, Placer: targetfile.New(cfg.Host), Host: newHostTools(cfg, capabilities), Log: cfg.Log, Level: cfg.Level, Now: time.Now, Session: uuid.NewString(),
-		Node: cfg.Node, Applied: applied, Support: capabilities.get, Leave: leave})
+	capabilities := &capabilityCache{probe: func(ctx context.Context) wire.Welcome {
+		return probeCapabilities(ctx, cfg)
+	}}
+	return ctrllink.New(ctrllink.Config{
+		InitialFence: fence.read(),
+		SaveFence:    fence.write,
+		Agent:        ag,
+		Physical:     devices{cfg.Host},
+		Inspector:    inspector{cfg.Host, ag},
+		Placer:       targetfile.New(cfg.Host),
+		Host:         newHostTools(cfg, capabilities),
+		Log:          cfg.Log,
+		Level:        cfg.Level,
+		Now:          time.Now,
+		Session:      uuid.NewString(),
+		Node:         cfg.Node,
+		Applied:      applied,
+		Support:      capabilities.get,
+		Leave:        leave,
+	})
 }
 
 // stateCache persists the node's desired state, so that devices come up after a reboot even if no controller

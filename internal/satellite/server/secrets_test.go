@@ -11,10 +11,20 @@ import (
 // TestWithoutSecrets checks that the stored set has no passphrases or keys, and that the agent's set keeps
 // them.
 func TestWithoutSecrets(t *testing.T) {
-	original := wire.Set{Pools: []wire.Pool{{Name: "cloud", Remote: &wire.Remote{SecretKey: "hushest"}}}, Resources: []wire.Resource{
-		{Name: "plain", Fingerprint: "f1", Volumes: []wire.Volume{{Number: 0}}},
-		{Name: "hidden", Fingerprint: "f2", Volumes: []wire.Volume{{Number: 0, LUKS: &wire.LUKS{Passphrase: "hush", Previous: "hushed", ChangeToken: "m"}}}},
-	}}
+	original := wire.Set{
+		Pools: []wire.Pool{{Name: "cloud", Remote: &wire.Remote{SecretKey: "hushest"}}},
+		Resources: []wire.Resource{
+			{Name: "plain", Fingerprint: "f1", Volumes: []wire.Volume{{Number: 0}}},
+			{
+				Name:        "hidden",
+				Fingerprint: "f2",
+				Volumes: []wire.Volume{{
+					Number: 0,
+					LUKS:   &wire.LUKS{Passphrase: "hush", Previous: "hushed", ChangeToken: "m"},
+				}},
+			},
+		},
+	}
 	stored := withoutSecrets(original)
 	data, err := json.Marshal(stored)
 	if err != nil {
@@ -28,7 +38,8 @@ func TestWithoutSecrets(t *testing.T) {
 	if !hasPassphrases || original.Resources[1].Fingerprint != "f2" || original.Pools[0].Remote == nil {
 		t.Errorf("the agent's set was modified: %+v", original)
 	}
-	if stored.Resources[0].Fingerprint != "f1" || stored.Resources[1].Fingerprint != "" || stored.Resources[1].Volumes[0].LUKS.ChangeToken != "m" {
+	if stored.Resources[0].Fingerprint != "f1" || stored.Resources[1].Fingerprint != "" ||
+		stored.Resources[1].Volumes[0].LUKS.ChangeToken != "m" {
 		t.Errorf("stored set: %+v", stored)
 	}
 }

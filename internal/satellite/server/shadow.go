@@ -14,6 +14,11 @@ import (
 // Differences compares a host with a desired state, without a running satellite and without changing
 // anything. The handlers are the same as in Config.
 func Differences(ctx context.Context, host hostio.Host, handlers []string, set wire.Set) []wire.PlanStep {
-	return agent.New(agent.Config{Host: host, Providers: all.Providers(), Layers: layers.Layers(handlers...), Finishers: layers.Finishers(),
-		Log: slog.New(slog.DiscardHandler)}).Differences(ctx, set)
+	return agent.New(agent.Config{
+		Host:      host,
+		Providers: all.Providers(),
+		Layers:    layers.Layers(handlers...),
+		Finishers: layers.Finishers(),
+		Log:       slog.New(slog.DiscardHandler),
+	}).Differences(ctx, set)
 }

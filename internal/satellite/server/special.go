@@ -25,7 +25,16 @@ import (
 // the listener.
 func RunSpecial(ctx context.Context, l net.Listener, node, version string, log *slog.Logger) error {
 	cfg := Config{Node: node, Version: version, Log: log, Level: new(slog.LevelVar), Host: serviceHost{}, special: true}
-	ag := agent.New(agent.Config{Host: cfg.Host, Providers: all.Providers(), Layers: layers.Layers(), Log: log, Workers: 4, Rescan: rescanInterval, Node: node, Version: version})
+	ag := agent.New(agent.Config{
+		Host:      cfg.Host,
+		Providers: all.Providers(),
+		Layers:    layers.Layers(),
+		Log:       log,
+		Workers:   4,
+		Rescan:    rescanInterval,
+		Node:      node,
+		Version:   version,
+	})
 	srv := httplimit.Server(ctrllink.Handler(NewService(cfg, ag, nil)), 2*time.Minute, log)
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -52,7 +61,10 @@ func (serviceHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error)
 	case "holdfast-satellite " + spdkrpc.Name:
 		err = spdkrpc.Command(ctx, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
 	case "holdfast-satellite " + ec2.Name:
-		err = ec2.Command(ctx, ec2.Machine{Host: ec2.TargetHost, PollInterval: time.Second}, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
+		err = ec2.Command(ctx, ec2.Machine{
+			Host:         ec2.TargetHost,
+			PollInterval: time.Second,
+		}, c.Argv[2:], bytes.NewReader(c.Stdin), &out)
 	default:
 		return hostio.Result{}, fs.ErrNotExist
 	}

@@ -19,8 +19,14 @@ import (
 // probeCapabilities returns the host's capabilities. A kind of storage is supported only if its tools are
 // installed.
 func probeCapabilities(ctx context.Context, cfg Config) wire.Welcome {
-	w := wire.Welcome{Program: cfg.Version, Uname: uname(ctx, cfg), OS: osName(ctx, cfg.Host),
-		Layers: []v1.LayerType{v1.LayerTypeStorage}, UnsupportedProviders: map[string][]string{}, UnsupportedLayers: map[string][]string{}}
+	w := wire.Welcome{
+		Program:              cfg.Version,
+		Uname:                uname(ctx, cfg),
+		OS:                   osName(ctx, cfg.Host),
+		Layers:               []v1.LayerType{v1.LayerTypeStorage},
+		UnsupportedProviders: map[string][]string{},
+		UnsupportedLayers:    map[string][]string{},
+	}
 	kinds, err := providers.Check(ctx, cfg.Host, all.Providers()...)
 	if err != nil {
 		w.Warnings = append(w.Warnings, err.Error())
@@ -76,7 +82,9 @@ func probeLayers(ctx context.Context, cfg Config, w *wire.Welcome) {
 		}
 		l, ok := known[row.Type]
 		if !ok {
-			w.UnsupportedLayers[string(row.Type)] = []string{"this version of the satellite has no " + string(row.Type) + " layer"}
+			w.UnsupportedLayers[string(row.Type)] = []string{
+				"this version of the satellite has no " + string(row.Type) + " layer",
+			}
 			continue
 		}
 		s := l.Support(ctx, cfg.Host)

@@ -49,8 +49,10 @@ var configName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 // Reactor implements ctrllink.Host.
 func (t hostTools) Reactor(ctx context.Context, req wire.ReactorRequest) (wire.ReactorResponse, error) {
 	if req.Name != "" && !configName.MatchString(req.Name) {
-		return wire.ReactorResponse{}, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid configuration file name.", req.Name).
-			Because("it contains characters other than letters, digits, '_', '-', '.' and '@'").Fix("Specify a file in /etc/drbd-reactor.d.")
+		return wire.ReactorResponse{}, apierror.New(v1.FailInvalidRequest,
+			"'%s' is not a valid configuration file name.", req.Name).
+			Because("it contains characters other than letters, digits, '_', '-', '.' and '@'").
+			Fix("Specify a file in /etc/drbd-reactor.d.")
 	}
 	args := []string{req.Verb}
 	switch {

@@ -17,7 +17,7 @@ func TestCatalogEntries(t *testing.T) {
 			t.Errorf("%s has a missing, duplicate or unresolvable CLI name '%s'", p.Kind, p.CLIName)
 		}
 		cliNames[p.CLIName] = true
-		incomplete := p.Backing.Help == "" && p.NodeType == "" || len(p.Families) == 0
+		incomplete := (p.Backing.Help == "" && p.NodeType == "") || len(p.Families) == 0
 		if p.Has(capability.Implemented) && !p.Has(capability.Diskless) && incomplete {
 			t.Errorf("the entry of %s is incomplete: %+v", p.Kind, p)
 		}
@@ -44,16 +44,20 @@ func TestBacking(t *testing.T) {
 		backing string
 		valid   bool
 	}{
-		{v1.ProviderKindLvm, "vg", true}, {v1.ProviderKindLvm, "vg/pool", false}, {v1.ProviderKindLvm, "-vg", false}, {v1.ProviderKindLvm, "v g", false},
-		{v1.ProviderKindLvmThin, "vg/pool", true}, {v1.ProviderKindLvmThin, "vg", false}, {v1.ProviderKindLvmThin, "a/b/c", false},
+		{v1.ProviderKindLvm, "vg", true}, {v1.ProviderKindLvm, "vg/pool", false}, {v1.ProviderKindLvm, "-vg", false},
+		{v1.ProviderKindLvm, "v g", false},
+		{v1.ProviderKindLvmThin, "vg/pool", true}, {v1.ProviderKindLvmThin, "vg", false},
+		{v1.ProviderKindLvmThin, "a/b/c", false},
 		{v1.ProviderKindZfs, "tank", true}, {v1.ProviderKindZfsThin, "tank/a/b", true},
-		{v1.ProviderKindFile, "/srv", true}, {v1.ProviderKindFileThin, "srv", false}, {v1.ProviderKindDiskless, "", true},
+		{v1.ProviderKindFile, "/srv", true}, {v1.ProviderKindFileThin, "srv", false},
+		{v1.ProviderKindDiskless, "", true},
 	} {
 		if problem := capability.Of(c.kind).CheckBacking(c.backing); (problem == "") != c.valid {
 			t.Errorf("%s with backing '%s': unexpected result '%s'", c.kind, c.backing, problem)
 		}
 	}
-	if file := capability.Of(v1.ProviderKindFile); !file.SameBacking("/srv/a", "/srv//a/") || file.SameBacking("/srv/a", "/srv/b") {
+	if file := capability.Of(v1.ProviderKindFile); !file.SameBacking("/srv/a", "/srv//a/") ||
+		file.SameBacking("/srv/a", "/srv/b") {
 		t.Error("SameBacking does not compare directories by their cleaned paths")
 	}
 }
@@ -62,7 +66,8 @@ func TestNames(t *testing.T) {
 	if got := capability.Names(capability.Implemented | capability.OnDevices); got != "LVM, LVM_THIN, ZFS or ZFS_THIN" {
 		t.Error(got)
 	}
-	if got := capability.HeadersKiB([]v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks, v1.LayerTypeStorage}); got != 16<<10 {
+	if got := capability.HeadersKiB([]v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeLuks,
+		v1.LayerTypeStorage}); got != 16<<10 {
 		t.Error(got)
 	}
 	if !slices.ContainsFunc(capability.Layers(), capability.Layer.IsCache) {
@@ -83,7 +88,8 @@ func TestFamilies(t *testing.T) {
 		{lvm, lvm, true, true}, {thin, thin, true, true}, {zfs, zt, true, true}, {file, ft, true, true},
 		{lvm, thin, false, true}, {lvm, zfs, false, true}, {thin, zt, false, true}, {lvm, file, false, false},
 		{none, lvm, true, true}, {none, file, true, true}, {v1.ProviderKindStorageSpaces, lvm, true, true},
-		{v1.ProviderKindStorageSpacesThin, zfs, true, true}, {v1.ProviderKindStorageSpaces, file, false, false}, {"NEW", "NEW", false, false},
+		{v1.ProviderKindStorageSpacesThin, zfs, true, true}, {v1.ProviderKindStorageSpaces, file, false, false},
+		{"NEW", "NEW", false, false},
 	}
 	for _, tt := range tests {
 		if mix(tt.a, tt.b, false) != tt.always || mix(tt.b, tt.a, true) != tt.mixed {

@@ -19,7 +19,8 @@ var (
 	firstFixed93     = Version{9, 3, 3}
 	branch93         = Version{9, 3, 0}
 	firstUtils       = Version{9, 0, 0}
-	divergenceAdvice = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, and verify replicas regularly."
+	divergenceAdvice = "Update the module to 9.2.19, 9.3.3 or newer; until then avoid diskless primaries, " +
+		"and verify replicas regularly."
 )
 
 // Advisories returns the known problems with the DRBD versions on a node.
@@ -30,7 +31,8 @@ func Advisories(t Tools) []Advisory {
 	}
 	switch k := t.Kernel; {
 	case !k.Known():
-		add("module-missing", true, "Install DRBD 9 for this kernel, and load it with modprobe drbd.", "The DRBD kernel module is not loaded.")
+		add("module-missing", true, "Install DRBD 9 for this kernel, and load it with modprobe drbd.",
+			"The DRBD kernel module is not loaded.")
 	case !k.AtLeast(firstModule):
 		add("module-old", true, "Install DRBD 9 for this kernel; the in-tree module is DRBD 8.",
 			"The DRBD kernel module is %s; resources need DRBD 9.", k)
@@ -41,13 +43,15 @@ func Advisories(t Tools) []Advisory {
 		}
 		if hasDivergenceBug(k) {
 			add("module-divergence", false, divergenceAdvice,
-				"With the DRBD kernel module %s, replicas can silently diverge after a connection loss, especially if a diskless node is Primary.", k)
+				"With the DRBD kernel module %s, replicas can silently diverge after a connection loss, "+
+					"especially if a diskless node is Primary.", k)
 		}
 	}
 	if !t.Utils.Known() {
 		add("utils-missing", true, "Install the package drbd-utils.", "drbd-utils is not installed.")
 	} else if !t.Utils.AtLeast(firstUtils) {
-		add("utils-old", true, "Install drbd-utils 9 or newer.", "The drbd-utils version is %s; resources need version 9.", t.Utils)
+		add("utils-old", true, "Install drbd-utils 9 or newer.",
+			"The drbd-utils version is %s; resources need version 9.", t.Utils)
 	}
 	return out
 }

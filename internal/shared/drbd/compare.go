@@ -44,8 +44,12 @@ func Compare(a, b Replica) Comparison {
 	x, y := normalize(a.GI), normalize(b.GI)
 	switch {
 	case x.Current == JustCreated && y.Current == JustCreated:
-		return Comparison{Relation: RelationNew, Full: true,
-			Message: fmt.Sprintf("Neither %s nor %s has ever had data; one of them must be chosen as the sync source.", a.Node, b.Node)}
+		return Comparison{
+			Relation: RelationNew,
+			Full:     true,
+			Message: fmt.Sprintf("Neither %s nor %s has ever had data; one of them must be chosen as the sync source.",
+				a.Node, b.Node),
+		}
 	case x.Current == JustCreated:
 		return initialSync(b.Node, a.Node)
 	case y.Current == JustCreated:
@@ -65,8 +69,13 @@ func Compare(a, b Replica) Comparison {
 	case slices.ContainsFunc(ancestors(x), func(u UUID) bool { return slices.Contains(ancestors(y), u) }):
 		return splitBrain(a.Node, b.Node, true)
 	}
-	return Comparison{Relation: RelationUnrelated, Full: true, Message: fmt.Sprintf(
-		"%s and %s have no data generation in common. They are unrelated, or the metadata of one was recreated; DRBD will not connect them.", a.Node, b.Node)}
+	return Comparison{
+		Relation: RelationUnrelated,
+		Full:     true,
+		Message: fmt.Sprintf(
+			"%s and %s have no data generation in common. They are unrelated, or the metadata of one was recreated; "+
+				"DRBD will not connect them.", a.Node, b.Node),
+	}
 }
 
 // normalize clears the role bits and removes empty history entries.
@@ -103,6 +112,11 @@ func ahead(source, target string, full bool) Comparison {
 }
 
 func splitBrain(a, b string, full bool) Comparison {
-	return Comparison{Relation: RelationSplitBrain, Full: full, Message: fmt.Sprintf(
-		"Split brain: %s and %s were both modified while they were disconnected. You must choose the node whose changes are discarded.", a, b)}
+	return Comparison{
+		Relation: RelationSplitBrain,
+		Full:     full,
+		Message: fmt.Sprintf(
+			"Split brain: %s and %s were both modified while they were disconnected. "+
+				"You must choose the node whose changes are discarded.", a, b),
+	}
 }

@@ -29,7 +29,8 @@ func TestCompare(t *testing.T) {
 		{"both new", gi(4, 0), gi(4, 0), drbd.RelationNew, "", true},
 		{"a new", gi(4, 0), gi(0x30, 0), drbd.RelationNew, "b", true},
 		{"b new", gi(0x30, 0), gi(4, 0), drbd.RelationNew, "a", true},
-		{"winner and replica that skipped the initial sync", gi(0x50, 0x60), gi(0x60, 0), drbd.RelationAhead, "a", false},
+		{"winner and replica that skipped the initial sync", gi(0x50, 0x60), gi(0x60, 0), drbd.RelationAhead,
+			"a", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := drbd.Compare(drbd.Replica{Node: "a", GI: c.a}, drbd.Replica{Node: "b", GI: c.b})

@@ -46,7 +46,8 @@ func (t Tools) CheckOption(s Section, name, value string) (info OptionInfo, prob
 	case !t.Utils.AtLeast(info.since):
 		return info, fmt.Sprintf("it needs drbd-utils %s, the node has %s", info.since, t.Utils)
 	case info.tooLarge(value, t.Utils):
-		return info, fmt.Sprintf("a value above %d needs drbd-utils %s, the node has %s", info.formerMax, info.raisedIn, t.Utils)
+		return info, fmt.Sprintf("a value above %d needs drbd-utils %s, the node has %s",
+			info.formerMax, info.raisedIn, t.Utils)
 	}
 	return info, ""
 }
@@ -64,7 +65,13 @@ func (i OptionInfo) tooLarge(value string, utils Version) bool {
 	if err != nil || len(value)-len(digits) > 1 {
 		return false
 	}
-	factor := map[string]int64{"": 1, "s": 512, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}[strings.ToLower(value[len(digits):])]
+	factor := map[string]int64{
+		"":  1,
+		"s": 512,
+		"k": 1 << 10,
+		"m": 1 << 20,
+		"g": 1 << 30,
+	}[strings.ToLower(value[len(digits):])]
 	return n > i.formerMax/factor
 }
 
@@ -76,7 +83,8 @@ var (
 // optionTable lists all options that may be written to a resource file, by section.
 var optionTable = map[Section]map[string]OptionInfo{
 	SectionHandlers: quoted("after-resync-target before-resync-target before-resync-source out-of-sync quorum-lost " +
-		"fence-peer unfence-peer initial-split-brain local-io-error pri-lost pri-lost-after-sb pri-on-incon-degr split-brain"),
+		"fence-peer unfence-peer initial-split-brain local-io-error pri-lost pri-lost-after-sb " +
+		"pri-on-incon-degr split-brain"),
 	SectionOptions: merge(
 		quoted("cpu-mask on-no-data-accessible on-no-quorum on-suspended-primary-outdated"),
 		bare("auto-promote peer-ack-window peer-ack-delay twopc-timeout twopc-retry-timeout auto-promote-timeout "+
@@ -88,7 +96,8 @@ var optionTable = map[Section]map[string]OptionInfo{
 			"data-integrity-alg on-congestion csums-alg verify-alg fencing"),
 		buffers("sndbuf-size rcvbuf-size"),
 		bare("timeout max-epoch-size connect-int ping-int ko-count allow-two-primaries always-asbp "+
-			"ping-timeout tcp-cork congestion-fill congestion-extents csums-after-crash-only use-rle socket-check-timeout "+
+			"ping-timeout tcp-cork congestion-fill congestion-extents csums-after-crash-only use-rle "+
+			"socket-check-timeout "+
 			"max-buffers allow-remote-read"),
 		map[string]OptionInfo{"shared-secret": {Quoted: true, Secret: true}},
 		since(Version{9, 26, 0}, bare("load-balance-paths tls rdma-ctrl-rcvbuf-size rdma-ctrl-sndbuf-size")),

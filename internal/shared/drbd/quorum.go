@@ -126,19 +126,25 @@ func Quorum(in QuorumInput) QuorumDecision {
 	switch {
 	case in.SetBy == QuorumByUser:
 		d.Value = cmp.Or(in.UserValue, QuorumMajority)
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is %s because a user has set it; it is not managed automatically.", in.Resource, d.Value)
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is %s because a user has set it; "+
+			"it is not managed automatically.", in.Resource, d.Value)
 	case c.noQuorumSupport != nil:
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off, because node '%s' has DRBD %s; %s or newer is needed.", in.Resource, c.noQuorumSupport.Node, c.noQuorumSupport.Kernel, firstQuorum)
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off, because node '%s' has DRBD %s; %s or newer is needed.",
+			in.Resource, c.noQuorumSupport.Node, c.noQuorumSupport.Kernel, firstQuorum)
 	case c.diskful >= 3:
 		d.Value = QuorumMajority
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is majority: with %d diskful replicas, a disconnected replica is outvoted.", in.Resource, c.diskful)
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is majority: with %d diskful replicas, "+
+			"a disconnected replica is outvoted.", in.Resource, c.diskful)
 	case c.diskful == 2 && votes >= 1:
 		d.Value = QuorumMajority
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is majority: with two disks, a diskless node breaks the tie.", in.Resource)
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is majority: with two disks, a diskless node breaks the tie.",
+			in.Resource)
 	case c.diskful == 2:
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: with two disks and no tiebreaker, the loss of either would stop all writes.", in.Resource)
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: with two disks and no tiebreaker, "+
+			"the loss of either would stop all writes.", in.Resource)
 	default:
-		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: it has %s, but needs at least two and a third vote.", in.Resource, diskfulReplicas(c.diskful))
+		d.Reason = fmt.Sprintf("Quorum of resource '%s' is off: it has %s, but needs at least two and a third vote.",
+			in.Resource, diskfulReplicas(c.diskful))
 	}
 	d.Changed = in.Current != d.Value
 	return d
@@ -177,23 +183,32 @@ func TiebreakerWanted(in QuorumInput) (bool, string) {
 	case in.SetBy == QuorumByUser && cmp.Or(in.UserValue, QuorumMajority) == QuorumOff:
 		return false, "a user has disabled quorum"
 	case c.noQuorumSupport != nil:
-		return false, fmt.Sprintf("node '%s' has DRBD %s, which has no usable quorum", c.noQuorumSupport.Node, c.noQuorumSupport.Kernel)
+		return false, fmt.Sprintf("node '%s' has DRBD %s, which has no usable quorum",
+			c.noQuorumSupport.Node, c.noQuorumSupport.Kernel)
 	case c.diskful < 2:
 		return false, fmt.Sprintf("it has %s, which cannot be split into equal halves", diskfulReplicas(c.diskful))
 	case c.diskful%2 != 0:
-		return false, fmt.Sprintf("it has %s, an odd number, so one side of a split always has a majority", diskfulReplicas(c.diskful))
+		return false, fmt.Sprintf("it has %s, an odd number, so one side of a split always has a majority",
+			diskfulReplicas(c.diskful))
 	case c.voters > 0:
 		return false, "a diskless replica already breaks the tie"
 	}
-	return true, fmt.Sprintf("it has %s, an even number, which can be split into equal halves", diskfulReplicas(c.diskful))
+	return true, fmt.Sprintf("it has %s, an even number, which can be split into equal halves",
+		diskfulReplicas(c.diskful))
 }
 
 // Tiebreaker decides the next tiebreaker action. Callers repeat it after each change.
 func Tiebreaker(in QuorumInput) TiebreakerDecision {
-	members := slices.SortedFunc(slices.Values(in.Members), func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
+	members := slices.SortedFunc(slices.Values(in.Members), func(a, b Member) int {
+		return cmp.Compare(a.Node, b.Node)
+	})
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Tiebreaker && m.isCounted() && m.InUse }); i >= 0 {
-		return TiebreakerDecision{Action: TiebreakerPromote, Node: members[i].Node,
-			Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is in use, so it becomes an ordinary diskless replica.", in.Resource, members[i].Node)}
+		return TiebreakerDecision{
+			Action: TiebreakerPromote,
+			Node:   members[i].Node,
+			Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is in use, "+
+				"so it becomes an ordinary diskless replica.", in.Resource, members[i].Node),
+		}
 	}
 	wanted, reason := TiebreakerWanted(in)
 	var tiebreakers []Member
@@ -206,13 +221,24 @@ func Tiebreaker(in QuorumInput) TiebreakerDecision {
 	case wanted && len(tiebreakers) == 0:
 		return addTiebreaker(in, members, reason)
 	case wanted && len(tiebreakers) == 1:
-		return TiebreakerDecision{Action: TiebreakerKeep, Node: tiebreakers[0].Node, Reason: fmt.Sprintf("Resource '%s' keeps its tiebreaker: %s.", in.Resource, reason)}
+		return TiebreakerDecision{
+			Action: TiebreakerKeep,
+			Node:   tiebreakers[0].Node,
+			Reason: fmt.Sprintf("Resource '%s' keeps its tiebreaker: %s.", in.Resource, reason),
+		}
 	case len(tiebreakers) == 0:
-		return TiebreakerDecision{Action: TiebreakerKeep, Reason: fmt.Sprintf("Resource '%s' needs no tiebreaker: %s.", in.Resource, reason)}
+		return TiebreakerDecision{
+			Action: TiebreakerKeep,
+			Reason: fmt.Sprintf("Resource '%s' needs no tiebreaker: %s.", in.Resource, reason),
+		}
 	}
 	if removing := countMembers(members).removingDisk; len(removing) > 0 && !wanted {
-		return TiebreakerDecision{Action: TiebreakerKeep, Node: tiebreakers[0].Node,
-			Reason: fmt.Sprintf("Resource '%s' keeps its tiebreaker until the disk on node '%s' has been removed.", in.Resource, removing[0])}
+		return TiebreakerDecision{
+			Action: TiebreakerKeep,
+			Node:   tiebreakers[0].Node,
+			Reason: fmt.Sprintf("Resource '%s' keeps its tiebreaker until the disk on node '%s' has been removed.",
+				in.Resource, removing[0]),
+		}
 	}
 	return removeSurplusTiebreaker(in, tiebreakers, wanted, reason)
 }
@@ -227,11 +253,20 @@ func addTiebreaker(in QuorumInput, members []Member, reason string) TiebreakerDe
 	// disk.
 	slices.SortStableFunc(candidates, func(a, b Member) int { return cmp.Compare(diskfulLast(a), diskfulLast(b)) })
 	if len(candidates) == 0 {
-		return TiebreakerDecision{Action: TiebreakerCreate, Reason: fmt.Sprintf("Resource '%s' gets a tiebreaker: %s.", in.Resource, reason)}
+		return TiebreakerDecision{
+			Action: TiebreakerCreate,
+			Reason: fmt.Sprintf("Resource '%s' gets a tiebreaker: %s.", in.Resource, reason),
+		}
 	}
 	m := candidates[0]
-	return TiebreakerDecision{Action: TiebreakerTakeOver, Node: m.Node, ToDiskless: !m.Diskless, Reason: fmt.Sprintf(
-		"The replica of resource '%s' on node '%s' becomes the tiebreaker instead of being deleted: %s.", in.Resource, m.Node, reason)}
+	return TiebreakerDecision{
+		Action:     TiebreakerTakeOver,
+		Node:       m.Node,
+		ToDiskless: !m.Diskless,
+		Reason: fmt.Sprintf(
+			"The replica of resource '%s' on node '%s' becomes the tiebreaker instead of being deleted: %s.",
+			in.Resource, m.Node, reason),
+	}
 }
 
 func diskfulLast(m Member) int {
@@ -251,12 +286,21 @@ func removeSurplusTiebreaker(in QuorumInput, tiebreakers []Member, wanted bool, 
 	}
 	for _, m := range tiebreakers {
 		if m.Online {
-			return TiebreakerDecision{Action: TiebreakerDelete, Node: m.Node,
-				Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is deleted: %s.", in.Resource, m.Node, reason)}
+			return TiebreakerDecision{
+				Action: TiebreakerDelete,
+				Node:   m.Node,
+				Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is deleted: %s.",
+					in.Resource, m.Node, reason),
+			}
 		}
 	}
-	return TiebreakerDecision{Action: TiebreakerKeep, Node: tiebreakers[0].Node, Reason: fmt.Sprintf(
-		"The tiebreaker of resource '%s' on node '%s' is not needed (%s), but stays until the node is online.", in.Resource, tiebreakers[0].Node, reason)}
+	return TiebreakerDecision{
+		Action: TiebreakerKeep,
+		Node:   tiebreakers[0].Node,
+		Reason: fmt.Sprintf(
+			"The tiebreaker of resource '%s' on node '%s' is not needed (%s), but stays until the node is online.",
+			in.Resource, tiebreakers[0].Node, reason),
+	}
 }
 
 func offlineLast(m Member) int {

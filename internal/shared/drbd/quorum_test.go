@@ -18,8 +18,15 @@ func members(s string) []drbd.Member {
 	var out []drbd.Member
 	for _, c := range s {
 		if strings.ContainsRune("Ddltc", c) {
-			out = append(out, drbd.Member{Node: fmt.Sprintf("n%d", len(out)), Diskless: c != 'D', Tiebreaker: c == 't', Client: c == 'c', RemovingDisk: c == 'l',
-				Online: true, Kernel: drbd.Version{Major: 9, Minor: 2, Patch: 19}})
+			out = append(out, drbd.Member{
+				Node:         fmt.Sprintf("n%d", len(out)),
+				Diskless:     c != 'D',
+				Tiebreaker:   c == 't',
+				Client:       c == 'c',
+				RemovingDisk: c == 'l',
+				Online:       true,
+				Kernel:       drbd.Version{Major: 9, Minor: 2, Patch: 19},
+			})
 			continue
 		}
 		m := &out[len(out)-1]
@@ -44,7 +51,8 @@ func TestQuorum(t *testing.T) {
 		"": "off", "D": "off", "DD": "off", "Dd": "off", "Ddd": "off",
 		"DDd": "majority", "DDt": "majority", "DDdd": "majority", "DDD": "majority", "DDDD": "majority",
 		"l": "off", "Dl": "off", "Dlt": "majority", "Dld": "majority", "DDl": "majority", "DDl-": "off",
-		"DDc": "off", "DDD-": "off", "DDD~": "off", "DDd-": "off", "DDDo": "off", "DDDcc": "majority", "DDDDo-": "majority",
+		"DDc": "off", "DDD-": "off", "DDD~": "off", "DDd-": "off", "DDDo": "off", "DDDcc": "majority",
+		"DDDDo-": "majority",
 	} {
 		got := drbd.Quorum(drbd.QuorumInput{Resource: "web", Members: members(layout), Current: "off"})
 		if got.Value != want || got.Changed != (want != "off") || !strings.Contains(got.Reason, "'web'") {
@@ -61,9 +69,12 @@ func TestQuorum(t *testing.T) {
 
 func TestTiebreaker(t *testing.T) {
 	for layout, want := range map[string]string{
-		"D": "keep ", "DD": "create ", "DDd": "keep ", "DDc": "create ", "DDD": "keep ", "DDDD": "create ", "DDDDd": "keep ",
-		"DDt": "keep n2", "DDDt": "delete n3", "DDdt": "delete n3", "Dt": "delete n1", "DDDt?": "keep n3", "DDtt": "delete n3", "DDt?t": "keep n2",
-		"DDt!": "promote n2", "DDd-": "take over n2", "DDD-": "take over n2 to diskless", "DDD-d-": "take over n3", "DDd-?": "create ", "DDc-": "create ",
+		"D": "keep ", "DD": "create ", "DDd": "keep ", "DDc": "create ", "DDD": "keep ", "DDDD": "create ",
+		"DDDDd": "keep ",
+		"DDt":   "keep n2", "DDDt": "delete n3", "DDdt": "delete n3", "Dt": "delete n1", "DDDt?": "keep n3",
+		"DDtt": "delete n3", "DDt?t": "keep n2",
+		"DDt!": "promote n2", "DDd-": "take over n2", "DDD-": "take over n2 to diskless", "DDD-d-": "take over n3",
+		"DDd-?": "create ", "DDc-": "create ",
 		"Dlt": "keep n2", "Dltt": "keep n2", "DDl": "keep ",
 		"DDo": "keep ", "DD~": "keep ", "DDt-": "take over n2",
 	} {

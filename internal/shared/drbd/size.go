@@ -48,7 +48,13 @@ type MetaLayout struct {
 
 // LayoutOf returns the layout that a satellite instruction specifies.
 func LayoutOf(v link.DRBDVolume) MetaLayout {
-	return MetaLayout{Peers: v.Peers, ALStripes: v.ALStripes, ALStripeSizeKiB: v.ALStripeKiB, BitmapBlockKiB: v.BitmapBlockKiB, External: v.ExternalMeta}
+	return MetaLayout{
+		Peers:           v.Peers,
+		ALStripes:       v.ALStripes,
+		ALStripeSizeKiB: v.ALStripeKiB,
+		BitmapBlockKiB:  v.BitmapBlockKiB,
+		External:        v.ExternalMeta,
+	}
 }
 
 // Complete returns the layout with defaults filled in. It returns an error if drbdmeta would reject the
@@ -59,7 +65,8 @@ func (m MetaLayout) withDefaults() MetaLayout {
 	for _, f := range []struct {
 		field    *int
 		fallback int
-	}{{&m.Peers, DefaultPeers}, {&m.ALStripes, DefaultALStripes}, {&m.ALStripeSizeKiB, DefaultALStripeSizeKiB}, {&m.BitmapBlockKiB, DefaultBitmapBlockKiB}} {
+	}{{&m.Peers, DefaultPeers}, {&m.ALStripes, DefaultALStripes}, {&m.ALStripeSizeKiB, DefaultALStripeSizeKiB},
+		{&m.BitmapBlockKiB, DefaultBitmapBlockKiB}} {
 		if *f.field == 0 {
 			*f.field = f.fallback
 		}
@@ -75,18 +82,23 @@ func (m MetaLayout) check() error {
 	problem := ""
 	switch {
 	case m.Peers < MinPeers || m.Peers > MaxPeers:
-		problem = fmt.Sprintf("%d peer slots were requested, but only %d to %d are allowed", m.Peers, MinPeers, MaxPeers)
+		problem = fmt.Sprintf("%d peer slots were requested, but only %d to %d are allowed",
+			m.Peers, MinPeers, MaxPeers)
 	case !validStripes || !validStripeSize:
-		problem = fmt.Sprintf("an activity log of %d stripes of %d KiB cannot be created", m.ALStripes, m.ALStripeSizeKiB)
+		problem = fmt.Sprintf("an activity log of %d stripes of %d KiB cannot be created",
+			m.ALStripes, m.ALStripeSizeKiB)
 	case al < minALKiB || al > maxALKiB:
-		problem = fmt.Sprintf("the activity log would have %d KiB, but only %d to %d are allowed", al, minALKiB, maxALKiB)
+		problem = fmt.Sprintf("the activity log would have %d KiB, but only %d to %d are allowed",
+			al, minALKiB, maxALKiB)
 	case m.BitmapBlockKiB < 4 || m.BitmapBlockKiB > 1024 || m.BitmapBlockKiB&(m.BitmapBlockKiB-1) != 0:
-		problem = fmt.Sprintf("a bitmap block size of %d KiB was requested, but only powers of two from 4 to 1024 are allowed", m.BitmapBlockKiB)
+		problem = fmt.Sprintf("a bitmap block size of %d KiB was requested, "+
+			"but only powers of two from 4 to 1024 are allowed", m.BitmapBlockKiB)
 	}
 	if problem == "" {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidVolumeSize, "The requested DRBD metadata layout is invalid.").Because("%s", problem).
+	return apierror.New(v1.FailInvalidVolumeSize, "The requested DRBD metadata layout is invalid.").
+		Because("%s", problem).
 		Fix("Correct the peer slots, the activity log or the bitmap block size.")
 }
 
@@ -164,7 +176,8 @@ func (m MetaLayout) checkNet(netKiB int64) error {
 
 func sizeError(format string, sizeKiB int64) error {
 	return apierror.New(v1.FailInvalidVolumeSize, format, sizeKiB).
-		Because("DRBD volumes must have %d to %d KiB, and a device with internal metadata needs at least %d KiB", MinNetKiB, MaxSizeKiB, MinGrossKiB).
+		Because("DRBD volumes must have %d to %d KiB, and a device with internal metadata needs at least %d KiB",
+			MinNetKiB, MaxSizeKiB, MinGrossKiB).
 		Fix("Choose a size in this range.")
 }
 

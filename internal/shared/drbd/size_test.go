@@ -31,7 +31,8 @@ func TestSizeLimits(t *testing.T) {
 	if _, err := drbd.NetKiB(drbd.MinGrossKiB-1, drbd.MetaLayout{Peers: 1}); err == nil {
 		t.Error("a device below the minimum size was accepted")
 	}
-	for _, m := range []drbd.MetaLayout{{Peers: 32}, {Peers: -1}, {ALStripes: 1025}, {ALStripeSizeKiB: 3}, {ALStripeSizeKiB: 4}, {BitmapBlockKiB: 12}, {BitmapBlockKiB: 2048}} {
+	for _, m := range []drbd.MetaLayout{{Peers: 32}, {Peers: -1}, {ALStripes: 1025}, {ALStripeSizeKiB: 3},
+		{ALStripeSizeKiB: 4}, {BitmapBlockKiB: 12}, {BitmapBlockKiB: 2048}} {
 		if _, err := drbd.GrossKiB(1024, m); err == nil {
 			t.Errorf("invalid layout %+v was accepted", m)
 		}
@@ -59,7 +60,8 @@ func TestSizeRoundTrip(t *testing.T) {
 			rt.Fatalf("gross %d is not aligned", gross)
 		}
 		if gross > drbd.MinGrossKiB {
-			if less, err := drbd.NetKiB(gross-4, m); err == nil && less >= net && less >= (net+int64(m.BitmapBlockKiB)-1)/int64(m.BitmapBlockKiB)*int64(m.BitmapBlockKiB) {
+			if less, err := drbd.NetKiB(gross-4, m); err == nil && less >= net &&
+				less >= (net+int64(m.BitmapBlockKiB)-1)/int64(m.BitmapBlockKiB)*int64(m.BitmapBlockKiB) {
 				rt.Fatalf("gross %d is not minimal: NetKiB(%d) = %d", gross, gross-4, less)
 			}
 		}

@@ -32,7 +32,8 @@ const (
 
 // ConnectionStates returns all connection states, from worst to best.
 func ConnectionStates() []string {
-	return []string{StandAlone, "Disconnecting", "Unconnected", "Timeout", "BrokenPipe", "NetworkFailure", "ProtocolError", "TearDown", "Connecting", Connected}
+	return []string{StandAlone, "Disconnecting", "Unconnected", "Timeout", "BrokenPipe", "NetworkFailure",
+		"ProtocolError", "TearDown", "Connecting", Connected}
 }
 
 // Replication states of a volume with respect to a peer.

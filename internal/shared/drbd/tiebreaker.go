@@ -15,11 +15,16 @@ type TiebreakerDeletion struct {
 // no tiebreaker or, with keep_tiebreaker, that the rules should keep managing it.
 func DeleteTiebreaker(resource, node string, keep bool) TiebreakerDeletion {
 	if keep {
-		return TiebreakerDeletion{Keep: true, AutoTiebreaker: true,
-			Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is kept because keep_tiebreaker is set.", resource, node)}
+		return TiebreakerDeletion{
+			Keep:           true,
+			AutoTiebreaker: true,
+			Reason: fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' is kept because "+
+				"keep_tiebreaker is set.", resource, node),
+		}
 	}
 	return TiebreakerDeletion{Reason: fmt.Sprintf(
-		"The tiebreaker of resource '%s' on node '%s' was deleted by a user, so it is not replaced: DrbdOptions/auto-add-quorum-tiebreaker is set to False.", resource, node)}
+		"The tiebreaker of resource '%s' on node '%s' was deleted by a user, so it is not replaced: "+
+			"DrbdOptions/auto-add-quorum-tiebreaker is set to False.", resource, node)}
 }
 
 // CreateOnTiebreaker interprets a user's request for a replica on a node that has the tiebreaker. The
@@ -28,5 +33,6 @@ func CreateOnTiebreaker(resource, node string, diskful bool) (toDiskful bool, re
 	if diskful {
 		return true, fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' gets a disk.", resource, node)
 	}
-	return false, fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' becomes an ordinary diskless replica.", resource, node)
+	return false, fmt.Sprintf("The tiebreaker of resource '%s' on node '%s' becomes an ordinary diskless replica.",
+		resource, node)
 }

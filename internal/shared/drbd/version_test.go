@@ -9,7 +9,13 @@ import (
 
 func TestParseVersion(t *testing.T) {
 	for in, want := range map[string]string{
-		"9.2.18": "9.2.18", "9.34.0-rc.1": "9.34.0", " 9.3.3 (api:2)": "9.3.3", "9.2": "9.2.0", "0": "unknown", "": "unknown", "v9.2.1": "unknown",
+		"9.2.18":         "9.2.18",
+		"9.34.0-rc.1":    "9.34.0",
+		" 9.3.3 (api:2)": "9.3.3",
+		"9.2":            "9.2.0",
+		"0":              "unknown",
+		"":               "unknown",
+		"v9.2.1":         "unknown",
 	} {
 		if v, ok := drbd.ParseVersion(in); v.String() != want || ok != (want != "unknown") {
 			t.Errorf("ParseVersion(%q) = %s, %v, want %s", in, v, ok, want)
@@ -20,8 +26,10 @@ func TestParseVersion(t *testing.T) {
 func TestAdvisories(t *testing.T) {
 	utils := drbd.Version{Major: 9, Minor: 22}
 	for kernel, want := range map[string]string{
-		"9.2.18": "module-divergence", "9.2.19": "", "9.2.20": "", "9.3.0": "module-divergence", "9.3.2": "module-divergence", "9.3.3": "", "9.4.0": "",
-		"9.1.23": "module-divergence", "9.0.17": "module-no-quorum module-divergence", "8.4.11": "module-old!", "": "module-missing!",
+		"9.2.18": "module-divergence", "9.2.19": "", "9.2.20": "", "9.3.0": "module-divergence",
+		"9.3.2": "module-divergence", "9.3.3": "", "9.4.0": "",
+		"9.1.23": "module-divergence", "9.0.17": "module-no-quorum module-divergence", "8.4.11": "module-old!",
+		"": "module-missing!",
 	} {
 		v, _ := drbd.ParseVersion(kernel)
 		var got []string
@@ -39,14 +47,16 @@ func TestAdvisories(t *testing.T) {
 			t.Errorf("%s: %q, want %q", kernel, s, want)
 		}
 	}
-	if a := drbd.Advisories(drbd.Tools{Kernel: drbd.Version{Major: 9, Minor: 3, Patch: 3}}); len(a) != 1 || a[0].ID != "utils-missing" {
+	if a := drbd.Advisories(drbd.Tools{Kernel: drbd.Version{Major: 9, Minor: 3, Patch: 3}}); len(a) != 1 ||
+		a[0].ID != "utils-missing" {
 		t.Errorf("without tools: %+v", a)
 	}
 }
 
 func TestMixesStorage(t *testing.T) {
 	for version, want := range map[string]bool{
-		"9.1.17": false, "9.1.18": true, "9.2.0": false, "9.2.6": false, "9.2.7": true, "9.2.7-rc.1": true, "9.3.0": true, "10.0.0": true, "8.4.11": false, "9.0.32": false, "": false, "x": false,
+		"9.1.17": false, "9.1.18": true, "9.2.0": false, "9.2.6": false, "9.2.7": true, "9.2.7-rc.1": true,
+		"9.3.0": true, "10.0.0": true, "8.4.11": false, "9.0.32": false, "": false, "x": false,
 	} {
 		v, _ := drbd.ParseVersion(version)
 		if v.MixesStorage() != want {

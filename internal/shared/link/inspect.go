@@ -20,7 +20,9 @@ type Inspected struct {
 
 // Inspect queries the given nodes about a resource concurrently. peer returns the connection to an online
 // node. A node that does not respond in time gets an error and does not delay the other nodes.
-func Inspect(ctx context.Context, peer func(node string) (Peer, bool), fence link.Fence, resource string, nodes []string) map[string]Inspected {
+func Inspect(
+	ctx context.Context, peer func(node string) (Peer, bool), fence link.Fence, resource string, nodes []string,
+) map[string]Inspected {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	out := make(map[string]Inspected, len(nodes))

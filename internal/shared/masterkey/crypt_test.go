@@ -85,7 +85,8 @@ func TestLinstorRecords(t *testing.T) {
 	if k, err = masterkey.Unlock(rewrapped, "test-master-passphrase"); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := k.Decrypt("i7Q7OK80VaDNeaD4w6ve03A/XwhsE2WjpM3NAjuA/vBJYhOmfpRowQlfhvSbMUFy"); err != nil || got != "test-volume-passphrase" {
+	if got, err := k.Decrypt("i7Q7OK80VaDNeaD4w6ve03A/XwhsE2WjpM3NAjuA/vBJYhOmfpRowQlfhvSbMUFy"); err != nil ||
+		got != "test-volume-passphrase" {
 		t.Errorf("the volume's passphrase is %q, %v", got, err)
 	}
 }
@@ -103,8 +104,10 @@ func TestUnlockAndDecryptErrors(t *testing.T) {
 		passphrase string
 		want       error
 	}{
-		{"wrong", valid, "examplf", masterkey.ErrWrongPassphrase}, {"empty", valid, "", masterkey.ErrWrongPassphrase}, {"short", short, "example", masterkey.ErrCorrupt},
-		{"invalid base64", bad, "example", masterkey.ErrCorrupt}, {"empty record", masterkey.Record{}, "example", masterkey.ErrCorrupt},
+		{"wrong", valid, "examplf", masterkey.ErrWrongPassphrase}, {"empty", valid, "", masterkey.ErrWrongPassphrase},
+		{"short", short, "example", masterkey.ErrCorrupt},
+		{"invalid base64", bad, "example", masterkey.ErrCorrupt},
+		{"empty record", masterkey.Record{}, "example", masterkey.ErrCorrupt},
 	}
 	for _, tt := range tests {
 		if _, err := masterkey.Unlock(tt.record, tt.passphrase); !errors.Is(err, tt.want) {
@@ -182,7 +185,8 @@ func TestKeyIsRedacted(t *testing.T) {
 	slog.New(slog.NewJSONHandler(&log, nil)).Info("key", "k", k, "p", &k)
 	slog.New(slog.NewTextHandler(&log, nil)).Info("key", "k", k, "p", &k)
 	type holder struct{ inner masterkey.Key }
-	text := string(js) + log.String() + fmt.Sprintf("%v %+v %#v %s %x %d %q %v %+v %#v", k, k, k, k, k, k, k, &k, holder{k}, holder{k})
+	text := string(js) + log.String() + fmt.Sprintf("%v %+v %#v %s %x %d %q %v %+v %#v",
+		k, k, k, k, k, k, k, &k, holder{k}, holder{k})
 	for _, leak := range []string{"AAAA", "4141", "65 65"} {
 		if strings.Contains(text, leak) {
 			t.Errorf("the key appears in %s", text)

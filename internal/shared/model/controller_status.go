@@ -32,7 +32,8 @@ const ControllerRegistry = "holdfast-controllers"
 
 // Equal reports whether c and o are the same.
 func (c HAStatus) Equal(o HAStatus) bool {
-	return slices.Equal(c.Unreachable, o.Unreachable) && c.EmbeddedDB == o.EmbeddedDB && c.AnnounceError == o.AnnounceError
+	return slices.Equal(c.Unreachable, o.Unreachable) && c.EmbeddedDB == o.EmbeddedDB &&
+		c.AnnounceError == o.AnnounceError
 }
 
 // SetHAStatus records the leader's view of controller high availability.

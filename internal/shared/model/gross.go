@@ -10,12 +10,15 @@ import (
 // its layers. Additional devices of the volume, such as a cache, are not included.
 func StorageKiB(vd *VolumeDefinition, r *Resource, v *Volume) int64 {
 	kib := vd.SizeKiB
-	if vd.Gross || r.Diskless != Diskful && r.Toggle == ToggleNone {
+	if vd.Gross || (r.Diskless != Diskful && r.Toggle == ToggleNone) {
 		return kib
 	}
 	for _, l := range r.Stack {
 		if l == v1.LayerTypeDrbd && r.DRBD != nil {
-			if gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{Peers: r.DRBD.PeerSlots, External: v.hasPart(capability.DRBDMeta)}); err == nil {
+			if gross, err := drbd.GrossKiB(kib, drbd.MetaLayout{
+				Peers:    r.DRBD.PeerSlots,
+				External: v.hasPart(capability.DRBDMeta),
+			}); err == nil {
 				kib = gross
 			}
 		}

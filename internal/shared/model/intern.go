@@ -16,7 +16,11 @@ type interner struct {
 }
 
 func newInterner() *interner {
-	return &interner{strs: map[string]string{}, stacks: map[string][]v1.LayerType{}, props: map[string]map[string]string{}}
+	return &interner{
+		strs:   map[string]string{},
+		stacks: map[string][]v1.LayerType{},
+		props:  map[string]map[string]string{},
+	}
 }
 
 // internable is implemented by objects that contain values worth deduplicating.

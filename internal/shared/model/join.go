@@ -15,7 +15,11 @@ type PoolEntry struct {
 func (w *World) PoolEntries(yield func(PoolEntry) bool) {
 	status, reservations := newCursor(w.PoolStatus.m), newCursor(w.reservations)
 	w.Pools.m.Scan(func(key string, p any) bool {
-		return yield(PoolEntry{Pool: p.(*Pool), Status: object[PoolStatus](status.at(key)), Reservation: reservations.at(key)})
+		return yield(PoolEntry{
+			Pool:        p.(*Pool),
+			Status:      object[PoolStatus](status.at(key)),
+			Reservation: reservations.at(key),
+		})
 	})
 }
 

@@ -29,12 +29,25 @@ func storedRecords(t testing.TB, definitions int) func(func(kind, key string, da
 	for i := range definitions {
 		name := fmt.Sprintf("rsc%06d", i)
 		stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
-		add("resource-definition", name, model.Definition{Name: name, UUID: name, Group: "web", Stack: stack, Props: map[string]string{"Aux/app": "web"},
-			Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20, Minor: 1000 + i}}})
+		add("resource-definition", name, model.Definition{
+			Name:    name,
+			UUID:    name,
+			Group:   "web",
+			Stack:   stack,
+			Props:   map[string]string{"Aux/app": "web"},
+			Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20, Minor: 1000 + i}},
+		})
 		for n := range 3 {
 			node := fmt.Sprintf("node%d", (i+n)%100)
-			add("resource", name+"/"+node, model.Resource{Definition: name, Node: node, UUID: name + node, Stack: stack, Props: map[string]string{"StorPoolName": "pool", "DiskfulBy": "user"},
-				Volumes: []model.Volume{{UUID: name + node, Pool: "pool"}}, DRBD: &model.ReplicaDRBD{NodeID: n, Ports: []int{7000 + i%1000}, PeerSlots: 7}})
+			add("resource", name+"/"+node, model.Resource{
+				Definition: name,
+				Node:       node,
+				UUID:       name + node,
+				Stack:      stack,
+				Props:      map[string]string{"StorPoolName": "pool", "DiskfulBy": "user"},
+				Volumes:    []model.Volume{{UUID: name + node, Pool: "pool"}},
+				DRBD:       &model.ReplicaDRBD{NodeID: n, Ports: []int{7000 + i%1000}, PeerSlots: 7},
+			})
 		}
 	}
 	return func(yield func(kind, key string, data []byte) bool) {

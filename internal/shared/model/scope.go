@@ -27,7 +27,12 @@ func (w *World) VolumeScope(d *Definition, vd *VolumeDefinition) *prop.Scope {
 
 // AddVolumeDefinition adds a volume definition and its volume group to a definition's scope.
 func (w *World) AddVolumeDefinition(s *prop.Scope, vd *VolumeDefinition) *prop.Scope {
-	s.VolumeDefinition = prop.Level{Class: prop.VolumeDefinition, Name: s.ResourceDefinition.Name, Volume: vd.Number, Props: vd.Props}
+	s.VolumeDefinition = prop.Level{
+		Class:  prop.VolumeDefinition,
+		Name:   s.ResourceDefinition.Name,
+		Volume: vd.Number,
+		Props:  vd.Props,
+	}
 	if g, ok := w.Groups.Get(s.ResourceGroup.Name); ok {
 		if vg, ok := g.Volume(vd.Number); ok {
 			s.VolumeGroup = prop.Level{Class: prop.VolumeGroup, Name: g.Name, Volume: vd.Number, Props: vg.Props}
@@ -45,7 +50,13 @@ func (w *World) AddReplica(s *prop.Scope, node string, props map[string]string) 
 
 // AddVolume adds a volume to a replica's scope.
 func (w *World) AddVolume(s *prop.Scope, v *Volume) *prop.Scope {
-	s.Volume = prop.Level{Class: prop.Volume, Name: s.Resource.Name, Node: s.Resource.Node, Volume: v.Number, Props: v.Props}
+	s.Volume = prop.Level{
+		Class:  prop.Volume,
+		Name:   s.Resource.Name,
+		Node:   s.Resource.Node,
+		Volume: v.Number,
+		Props:  v.Props,
+	}
 	return s
 }
 

@@ -70,7 +70,8 @@ func checkEntries(t *rapid.T, w *World) {
 	for _, u := range pools {
 		st, _ := w.PoolStatus.Get(u.Pool.Node, u.Pool.Name)
 		if reservation := w.PoolReservation(u.Pool.Node, u.Pool.Name); u.Status != st || u.Reservation != reservation {
-			t.Fatalf("pool %s on %s: %v %v, want %v %v", u.Pool.Name, u.Pool.Node, u.Status, u.Reservation, st, reservation)
+			t.Fatalf("pool %s on %s: %v %v, want %v %v",
+				u.Pool.Name, u.Pool.Node, u.Status, u.Reservation, st, reservation)
 		}
 	}
 	for _, u := range nodes {

@@ -9,7 +9,7 @@ import (
 // of the instructions of all peers.
 func (tx *Tx) touchPeers(n *Node) {
 	old, ok := tx.Nodes.Get(n.Name)
-	if !ok || slices.Equal(old.Interfaces, n.Interfaces) && equalIgnoringAux(old.Props, n.Props) {
+	if !ok || (slices.Equal(old.Interfaces, n.Interfaces) && equalIgnoringAux(old.Props, n.Props)) {
 		return
 	}
 	for r := range tx.ResourcesOn(n.Name) {

@@ -38,7 +38,7 @@ type cluster struct {
 
 func (c *cluster) connected(i, j int) bool {
 	bothUp := c.nodes[i].up && c.nodes[j].up
-	return i == j || bothUp && !c.cut[[2]int{min(i, j), max(i, j)}]
+	return i == j || (bothUp && !c.cut[[2]int{min(i, j), max(i, j)}])
 }
 
 func (c *cluster) quorum(i int) bool {
@@ -74,7 +74,11 @@ func (c *cluster) observe(i int) reactor.Observation {
 	}
 	for j, p := range c.nodes {
 		if j != i {
-			s.Peers = append(s.Peers, reactor.Peer{Name: p.name, Connected: c.connected(i, j), UpToDate: c.connected(i, j) && p.disk == "UpToDate"})
+			s.Peers = append(s.Peers, reactor.Peer{
+				Name:      p.name,
+				Connected: c.connected(i, j),
+				UpToDate:  c.connected(i, j) && p.disk == "UpToDate",
+			})
 		}
 	}
 	return s
@@ -91,7 +95,8 @@ func (c *cluster) step() {
 		state, action := n.state.Next(&c.cfg, c.observe(i), c.now)
 		n.state = state
 		if action != reactor.Nothing {
-			c.log = append(c.log, fmt.Sprintf("%s %s: %s → %s, %s %s", c.now.Format("04:05"), n.name, previous, state.Phase, action, state.StopReason))
+			c.log = append(c.log, fmt.Sprintf("%s %s: %s → %s, %s %s",
+				c.now.Format("04:05"), n.name, previous, state.Phase, action, state.StopReason))
 		}
 		c.act(i, action)
 	}
@@ -151,7 +156,8 @@ func (c *cluster) check() {
 func (c *cluster) event() {
 	i := rapid.IntRange(0, len(c.nodes)-1).Draw(c.t, "node")
 	n := c.nodes[i]
-	switch event := rapid.SampledFrom([]string{"cut", "join", "off", "on", "bar", "unbar", "cannot", "can", "break", "disk", "quiet", "quiet"}).Draw(c.t, "event"); event {
+	switch event := rapid.SampledFrom([]string{"cut", "join", "off", "on", "bar", "unbar", "cannot", "can", "break",
+		"disk", "quiet", "quiet"}).Draw(c.t, "event"); event {
 	case "cut", "join":
 		j := rapid.IntRange(0, len(c.nodes)-1).Draw(c.t, "peer")
 		c.cut[[2]int{min(i, j), max(i, j)}] = event == "cut"
@@ -176,9 +182,18 @@ func (c *cluster) event() {
 // never run on two nodes, and must run once all failures are repaired.
 func TestClusterRunsServicesOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := &cluster{t: t, now: time.Unix(0, 0).UTC(), cut: map[[2]int]bool{}, cfg: reactor.Service{Resource: "r", Grace: 5 * time.Second,
-			DelayFactor: rapid.IntRange(0, 2).Draw(t, "factor"), Preferred: rapid.SampledFrom([][]string{nil, {"n1"}, {"n2", "n0"}}).Draw(t, "preferred"),
-			PreferAtStart: rapid.Bool().Draw(t, "start only")}}
+		c := &cluster{
+			t:   t,
+			now: time.Unix(0, 0).UTC(),
+			cut: map[[2]int]bool{},
+			cfg: reactor.Service{
+				Resource:      "r",
+				Grace:         5 * time.Second,
+				DelayFactor:   rapid.IntRange(0, 2).Draw(t, "factor"),
+				Preferred:     rapid.SampledFrom([][]string{nil, {"n1"}, {"n2", "n0"}}).Draw(t, "preferred"),
+				PreferAtStart: rapid.Bool().Draw(t, "start only"),
+			},
+		}
 		for i := range rapid.SampledFrom([]int{3, 5}).Draw(t, "nodes") {
 			c.nodes = append(c.nodes, &node{name: fmt.Sprintf("n%d", i), up: true, disk: "UpToDate"})
 		}
@@ -210,28 +225,71 @@ func TestClusterRunsServicesOnce(t *testing.T) {
 }
 
 func TestStopReasons(t *testing.T) {
-	healthy := reactor.Observation{Node: "a", Primary: true, Quorum: true, Disk: "UpToDate", Peers: []reactor.Peer{{Name: "b", Connected: true, UpToDate: true}}}
+	healthy := reactor.Observation{
+		Node:    "a",
+		Primary: true,
+		Quorum:  true,
+		Disk:    "UpToDate",
+		Peers:   []reactor.Peer{{Name: "b", Connected: true, UpToDate: true}},
+	}
 	tests := map[string]struct {
 		cfg           reactor.Service
 		change        func(*reactor.Observation)
 		upToDatePeers []string
 		want          reactor.Action
 	}{
-		"nothing":                        {want: reactor.Nothing},
-		"quorum":                         {change: func(s *reactor.Observation) { s.Quorum = false }, want: reactor.Stop},
-		"quorum lost with freeze policy": {cfg: reactor.Service{Freeze: true}, change: func(s *reactor.Observation) { s.Quorum = false }, want: reactor.Freeze},
-		"evicted":                        {change: func(s *reactor.Observation) { s.Blocked = "x" }, want: reactor.Stop},
-		"not primary":                    {change: func(s *reactor.Observation) { s.Primary = false }, want: reactor.Stop},
-		"service failed":                 {change: func(s *reactor.Observation) { s.FailedEntry = "x" }, want: reactor.Stop},
-		"service failure tolerated":      {cfg: reactor.Service{TolerateFailure: true}, change: func(s *reactor.Observation) { s.FailedEntry = "x" }, want: reactor.Nothing},
-		"disk lost":                      {change: func(s *reactor.Observation) { s.DiskLost = true }, want: reactor.Nothing},
-		"disk lost with failover policy": {cfg: reactor.Service{FailOverOnDetach: true}, change: func(s *reactor.Observation) { s.DiskLost = true }, want: reactor.Stop},
+		"nothing": {want: reactor.Nothing},
+		"quorum": {
+			change: func(s *reactor.Observation) { s.Quorum = false },
+			want:   reactor.Stop,
+		},
+		"quorum lost with freeze policy": {
+			cfg:    reactor.Service{Freeze: true},
+			change: func(s *reactor.Observation) { s.Quorum = false },
+			want:   reactor.Freeze,
+		},
+		"evicted": {
+			change: func(s *reactor.Observation) { s.Blocked = "x" },
+			want:   reactor.Stop,
+		},
+		"not primary": {
+			change: func(s *reactor.Observation) { s.Primary = false },
+			want:   reactor.Stop,
+		},
+		"service failed": {
+			change: func(s *reactor.Observation) { s.FailedEntry = "x" },
+			want:   reactor.Stop,
+		},
+		"service failure tolerated": {
+			cfg:    reactor.Service{TolerateFailure: true},
+			change: func(s *reactor.Observation) { s.FailedEntry = "x" },
+			want:   reactor.Nothing,
+		},
+		"disk lost": {
+			change: func(s *reactor.Observation) { s.DiskLost = true },
+			want:   reactor.Nothing,
+		},
+		"disk lost with failover policy": {
+			cfg:    reactor.Service{FailOverOnDetach: true},
+			change: func(s *reactor.Observation) { s.DiskLost = true },
+			want:   reactor.Stop,
+		},
 		"disk lost without UpToDate peer": {cfg: reactor.Service{FailOverOnDetach: true}, want: reactor.Nothing,
 			change: func(s *reactor.Observation) { s.DiskLost, s.Peers = true, nil }},
-		"preferred node becomes UpToDate":       {cfg: reactor.Service{Preferred: []string{"b"}}, want: reactor.Stop},
-		"preferred node was already UpToDate":   {cfg: reactor.Service{Preferred: []string{"b"}}, upToDatePeers: []string{"b"}, want: reactor.Nothing},
-		"preferred node with start-only policy": {cfg: reactor.Service{Preferred: []string{"b"}, PreferAtStart: true}, want: reactor.Nothing},
-		"less preferred node becomes UpToDate":  {cfg: reactor.Service{Preferred: []string{"a", "b"}}, want: reactor.Nothing},
+		"preferred node becomes UpToDate": {cfg: reactor.Service{Preferred: []string{"b"}}, want: reactor.Stop},
+		"preferred node was already UpToDate": {
+			cfg:           reactor.Service{Preferred: []string{"b"}},
+			upToDatePeers: []string{"b"},
+			want:          reactor.Nothing,
+		},
+		"preferred node with start-only policy": {
+			cfg:  reactor.Service{Preferred: []string{"b"}, PreferAtStart: true},
+			want: reactor.Nothing,
+		},
+		"less preferred node becomes UpToDate": {
+			cfg:  reactor.Service{Preferred: []string{"a", "b"}},
+			want: reactor.Nothing,
+		},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -239,8 +297,11 @@ func TestStopReasons(t *testing.T) {
 			if tt.change != nil {
 				tt.change(&obs)
 			}
-			s, action := reactor.State{Phase: reactor.Active, UpToDatePeers: tt.upToDatePeers}.Next(&tt.cfg, obs, time.Unix(0, 0))
-			if action != tt.want || action == reactor.Stop && s.StopReason == "" {
+			s, action := reactor.State{
+				Phase:         reactor.Active,
+				UpToDatePeers: tt.upToDatePeers,
+			}.Next(&tt.cfg, obs, time.Unix(0, 0))
+			if action != tt.want || (action == reactor.Stop && s.StopReason == "") {
 				t.Errorf("got action %q with reason %q, want %q", action, s.StopReason, tt.want)
 			}
 		})
@@ -265,7 +326,13 @@ func TestPromoteDelay(t *testing.T) {
 	}
 	for _, tt := range tests {
 		cfg := reactor.Service{Preferred: []string{"a", "b"}, DelayFactor: tt.factor, Grace: 5 * time.Second}
-		obs := reactor.Observation{Node: tt.node, Disk: tt.disk, MayPromote: true, Quorum: true, Peers: []reactor.Peer{{Name: "z", Connected: !tt.peerOffline}}}
+		obs := reactor.Observation{
+			Node:       tt.node,
+			Disk:       tt.disk,
+			MayPromote: true,
+			Quorum:     true,
+			Peers:      []reactor.Peer{{Name: "z", Connected: !tt.peerOffline}},
+		}
 		start := time.Unix(100, 0)
 		s, _ := reactor.State{}.Next(&cfg, obs, start)
 		if got := int(s.Due(&cfg, obs).Sub(start) / time.Second); got != tt.want {

@@ -32,7 +32,9 @@ func Check(ctx context.Context, s Store) error {
 	}
 	if !bytes.Equal(got, text) {
 		return apierror.New(v1.FailInvalidBackupConfig, "The remote returned different data than was written.").
-			Because("%d bytes were written, and %d different bytes were read", len(text), len(got)).Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console, and that no proxy modifies the data.")
+			Because("%d bytes were written, and %d different bytes were read", len(text), len(got)).
+			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console, " +
+				"and that no proxy modifies the data.")
 	}
 	id, err := s.CreateUpload(ctx, key)
 	if err != nil {

@@ -15,7 +15,13 @@ type ReadableTarget interface {
 // to a chunk would expose stale data of other volumes in the rest of the chunk, where the backup has zeros.
 // ZeroingTarget therefore zeroes a chunk before it is first partially written. chunk and size are in bytes.
 func ZeroingTarget(to ReadableTarget, chunk, size int64) Target {
-	return &zeroingTarget{ReadableTarget: to, chunk: chunk, size: size, last: -1, buf: make([]byte, min(chunk, frameBytes))}
+	return &zeroingTarget{
+		ReadableTarget: to,
+		chunk:          chunk,
+		size:           size,
+		last:           -1,
+		buf:            make([]byte, min(chunk, frameBytes)),
+	}
 }
 
 type zeroingTarget struct {

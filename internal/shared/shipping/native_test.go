@@ -17,9 +17,12 @@ import (
 
 // native returns a native source that yields stream and then the error end. io.EOF is a regular end.
 func native(stream []byte, end error) shipping.Source {
-	return shipping.Source{Native: &shipping.Native{Bytes: int64(len(stream)), Open: func(context.Context) (io.ReadCloser, error) {
-		return io.NopCloser(io.MultiReader(bytes.NewReader(stream), iotest.ErrReader(end))), nil
-	}}}
+	return shipping.Source{Native: &shipping.Native{
+		Bytes: int64(len(stream)),
+		Open: func(context.Context) (io.ReadCloser, error) {
+			return io.NopCloser(io.MultiReader(bytes.NewReader(stream), iotest.ErrReader(end))), nil
+		},
+	}}
 }
 
 func (v volume) zfsStream() []byte {
@@ -58,8 +61,10 @@ func TestNativeResume(t *testing.T) {
 		s.Save = nil
 		sent, err := s.Send(t.Context(), "v", native(resumed.zfsStream(), io.EOF), saved)
 		got := make(volume, len(v))
-		if err = errors.Join(err, receive(b, "v", sent.Parts, got, true)); err != nil || !bytes.Equal(got, resumed) || int(restarts.Load()) != wantRestarts {
-			t.Errorf("upload restarted %d times, want %d; same data: %t; %v", restarts.Load(), wantRestarts, bytes.Equal(got, resumed), err)
+		if err = errors.Join(err, receive(b, "v", sent.Parts, got, true)); err != nil || !bytes.Equal(got, resumed) ||
+			int(restarts.Load()) != wantRestarts {
+			t.Errorf("upload restarted %d times, want %d; same data: %t; %v",
+				restarts.Load(), wantRestarts, bytes.Equal(got, resumed), err)
 		}
 	}
 }
@@ -68,7 +73,8 @@ func TestNativeResume(t *testing.T) {
 func TestNativeFailure(t *testing.T) {
 	b, failed := shippingtest.New(), errors.New("exit code 1")
 	s := shipping.Sender{Store: b, Retry: quickRetry()}
-	if _, err := s.Send(t.Context(), "v", native(make([]byte, 2<<20), failed), shipping.Progress{}); !errors.Is(err, failed) || len(b.Keys()) > 0 {
+	if _, err := s.Send(t.Context(), "v", native(make([]byte, 2<<20), failed), shipping.Progress{}); !errors.Is(err,
+		failed) || len(b.Keys()) > 0 {
 		t.Errorf("objects %v, error %v", b.Keys(), err)
 	}
 }
@@ -77,7 +83,10 @@ func TestNativeFailure(t *testing.T) {
 // compression layer is intact.
 func TestZFSIncremental(t *testing.T) {
 	b := shippingtest.New()
-	intact := zfsstream.Encode(true, zfsstream.Change{Offset: 12, Length: -1}, zfsstream.Change{Offset: 2, Data: []byte("new data")})
+	intact := zfsstream.Encode(true, zfsstream.Change{
+		Offset: 12,
+		Length: -1,
+	}, zfsstream.Change{Offset: 2, Data: []byte("new data")})
 	restore := func(stream []byte, to volume) error {
 		send(t, b, "v", native(stream, io.EOF))
 		return receive(b, "v", nil, to, false)
@@ -89,7 +98,11 @@ func TestZFSIncremental(t *testing.T) {
 	if err := restore(intact, got[:9]); !errors.Is(err, shipping.ErrTooSmall) {
 		t.Errorf("restore into a volume that is too small: %v", err)
 	}
-	for name, corrupt := range map[string][]byte{"changed": bytes.Replace(intact, []byte("new"), []byte("old"), 1), "truncated": intact[:len(intact)-312], "longer": slices.Concat(intact, intact)} {
+	for name, corrupt := range map[string][]byte{
+		"changed":   bytes.Replace(intact, []byte("new"), []byte("old"), 1),
+		"truncated": intact[:len(intact)-312],
+		"longer":    slices.Concat(intact, intact),
+	} {
 		if err := restore(corrupt, got); !errors.Is(err, shipping.ErrDamaged) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -52,12 +52,17 @@ func (r *Receiver) Receive(ctx context.Context, key string, parts []Part, to Tar
 	for _, p := range parts[:r.From.Parts] {
 		in.offset += p.Bytes
 	}
-	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(128<<20))
+	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
+		zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
 		return fmt.Errorf("set up decompression: %w", err)
 	}
 	defer z.Close()
-	plain := &decompressor{ctx: ctx, z: z, from: &partReader{r: in, parts: parts, index: r.From.Parts, sum: sha256.New()}}
+	plain := &decompressor{
+		ctx:  ctx,
+		z:    z,
+		from: &partReader{r: in, parts: parts, index: r.From.Parts, sum: sha256.New()},
+	}
 	if err = z.Reset(plain.from); err == nil {
 		err = r.unpack(plain, to, size, fresh)
 	}

@@ -29,7 +29,12 @@ func TestReceiveResumes(t *testing.T) {
 	var checkpoint shipping.Checkpoint
 	for i, p := range sent.Parts {
 		fetched := int64(0)
-		r := shipping.Receiver{Store: b, From: checkpoint, OnReceived: func(n int64) { fetched += n }, OnCheckpoint: func(m shipping.Checkpoint) error { checkpoint = m; return crash }}
+		r := shipping.Receiver{
+			Store:        b,
+			From:         checkpoint,
+			OnReceived:   func(n int64) { fetched += n },
+			OnCheckpoint: func(m shipping.Checkpoint) error { checkpoint = m; return crash },
+		}
 		err := r.Receive(t.Context(), "k", sent.Parts, got, int64(len(got)), false)
 		wantErr := crash
 		if i == len(sent.Parts)-1 {
@@ -83,7 +88,8 @@ func TestReceiveCancelsWithinPart(t *testing.T) {
 	ctx, abort := context.WithCancel(t.Context())
 	defer abort()
 	r, to := shipping.Receiver{Store: b}, watched{make(volume, len(want)), abort}
-	if err := r.Receive(ctx, "k", sent.Parts, to, int64(len(want)), true); !errors.Is(err, context.Canceled) || bytes.Equal(to.volume, want) {
+	if err := r.Receive(ctx, "k", sent.Parts, to, int64(len(want)), true); !errors.Is(err, context.Canceled) ||
+		bytes.Equal(to.volume, want) {
 		t.Errorf("after cancellation: got error %v, want context.Canceled and an incomplete volume", err)
 	}
 }
@@ -119,7 +125,10 @@ func TestZeroingTarget(t *testing.T) {
 	copy(second[5<<20:], "more")
 	inc := second.source()
 	inc.Base = bytes.NewReader(first)
-	parts := map[string][]shipping.Part{"full": send(t, b, "full", first.source()).Parts, "inc": send(t, b, "inc", inc).Parts}
+	parts := map[string][]shipping.Part{
+		"full": send(t, b, "full", first.source()).Parts,
+		"inc":  send(t, b, "inc", inc).Parts,
+	}
 	for chunk, chunks := range map[int64]int{512 << 10: 6, 2 << 20: 4} {
 		disk := unzeroed{make(volume, size), chunk, map[int64]bool{}}
 		r, to := shipping.Receiver{Store: b}, shipping.ZeroingTarget(disk, chunk, size)
@@ -129,7 +138,8 @@ func TestZeroingTarget(t *testing.T) {
 			}
 		}
 		if !bytes.Equal(disk.volume, second) || len(disk.used) != chunks {
-			t.Errorf("chunk size %d: %d chunks are allocated, first stale byte at offset %d", chunk, len(disk.used), bytes.IndexByte(disk.volume, '?'))
+			t.Errorf("chunk size %d: %d chunks are allocated, first stale byte at offset %d",
+				chunk, len(disk.used), bytes.IndexByte(disk.volume, '?'))
 		}
 	}
 }

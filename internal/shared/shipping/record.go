@@ -105,7 +105,11 @@ func (s *recordReader) next() (header, error) {
 	case s.ended:
 		return header{}, damaged("it has data after its end record")
 	}
-	h := header{offset: int64(binary.BigEndian.Uint64(raw[8:])), length: int64(binary.BigEndian.Uint64(raw[16:])), kind: kind(binary.BigEndian.Uint32(raw[24:]))}
+	h := header{
+		offset: int64(binary.BigEndian.Uint64(raw[8:])),
+		length: int64(binary.BigEndian.Uint64(raw[16:])),
+		kind:   kind(binary.BigEndian.Uint32(raw[24:])),
+	}
 	if err := s.check(binary.BigEndian.Uint64(raw[:]), h); err != nil {
 		return header{}, err
 	}
@@ -147,7 +151,8 @@ func (s *recordReader) end(h header) error {
 		return damaged("its end record is truncated")
 	}
 	s.ended = true
-	declared := recordCounts{int64(binary.BigEndian.Uint64(raw[:])), int64(binary.BigEndian.Uint64(raw[8:])), int64(binary.BigEndian.Uint64(raw[16:]))}
+	declared := recordCounts{int64(binary.BigEndian.Uint64(raw[:])), int64(binary.BigEndian.Uint64(raw[8:])),
+		int64(binary.BigEndian.Uint64(raw[16:]))}
 	if declared != s.seen {
 		return damaged("it has %d records, but its end record says %d", s.seen.Records, declared.Records)
 	}

@@ -210,7 +210,11 @@ func (s *sendState) assemble(ctx context.Context, g *errgroup.Group, part Part) 
 			return up.put(ctx, n, p, d)
 		})
 	}
-	frames := producer{src: s.src, from: position{part.Frames, part.CRC}, skipped: func(n int64) { s.notify(s.OnRead, n) }}
+	frames := producer{
+		src:     s.src,
+		from:    position{part.Frames, part.CRC},
+		skipped: func(n int64) { s.notify(s.OnRead, n) },
+	}
 	err := frames.run(ctx, func(f frame) error {
 		// A full part is sent only when the next frame arrives, so that the last part is never empty.
 		if len(data) >= s.partBytes {

@@ -153,7 +153,10 @@ func TestResume(t *testing.T) {
 	}
 	// The store no longer has the upload, for example because of a lifecycle rule.
 	s := shipping.Sender{Store: b, Retry: quickRetry()}
-	if _, err := s.Send(t.Context(), "v", v.source(), shipping.Progress{ID: "gone", Parts: []shipping.Part{{Frames: 1}}}); err != nil {
+	if _, err := s.Send(t.Context(), "v", v.source(), shipping.Progress{
+		ID:    "gone",
+		Parts: []shipping.Part{{Frames: 1}},
+	}); err != nil {
 		t.Errorf("resuming a missing upload: %v", err)
 	}
 }

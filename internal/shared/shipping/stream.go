@@ -61,7 +61,9 @@ func (s *Stream) WriteFrom(ctx context.Context, w io.Writer, from int64) error {
 func (s *Stream) boundaryBefore(from int64) boundary {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i, exact := slices.BinarySearchFunc(s.boundaries, from, func(m boundary, offset int64) int { return int(min(max(m.offset-offset, -1), 1)) })
+	i, exact := slices.BinarySearchFunc(s.boundaries, from, func(m boundary, offset int64) int {
+		return int(min(max(m.offset-offset, -1), 1))
+	})
 	switch {
 	case exact:
 		return s.boundaries[i]

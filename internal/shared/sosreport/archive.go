@@ -44,7 +44,13 @@ func (a *Archive) Add(dir string, files ...link.CollectedFile) {
 		}
 		// A node's response must not be able to name a file outside its own directory.
 		name := path.Join(a.top, dir, path.Clean("/"+f.Name))
-		a.err = a.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(f.Data)), ModTime: a.at, Format: tar.FormatPAX})
+		a.err = a.tar.WriteHeader(&tar.Header{
+			Name:    name,
+			Mode:    0o600,
+			Size:    int64(len(f.Data)),
+			ModTime: a.at,
+			Format:  tar.FormatPAX,
+		})
 		if a.err == nil {
 			_, a.err = a.tar.Write(f.Data)
 		}

@@ -36,17 +36,20 @@ func commands(since time.Time) []command {
 		return command{name, []string{"tail", "-c", strconv.Itoa(maxFile), file}}
 	}
 	return []command{
-		journal("journalctl", "-u", "holdfast-satellite", "-u", "holdfast-controller", "-u", "linstor-satellite", "-u", "linstor-controller"),
+		journal("journalctl", "-u", "holdfast-satellite", "-u", "holdfast-controller", "-u", "linstor-satellite", "-u",
+			"linstor-controller"),
 		journal("journalctl-kernel-log", "-k"),
 		journal("journalctl-drbd-reactor", "-u", "drbd-reactor"),
-		tail("log-syslog", "/var/log/syslog"), tail("log-kern.log", "/var/log/kern.log"), tail("log-messages", "/var/log/messages"),
+		tail("log-syslog", "/var/log/syslog"), tail("log-kern.log", "/var/log/kern.log"),
+		tail("log-messages", "/var/log/messages"),
 		{"dmesg", []string{"dmesg"}}, {"uptime", []string{"uptime"}}, {"ip-a", []string{"ip", "address"}},
 		{"drbd-status", []string{"drbdsetup", "status", "--verbose", "--statistics"}},
 		{"drbd-events2", []string{"drbdsetup", "events2", "--now", "--timestamps"}},
 		{"drbdadm-version", []string{"drbdadm", "--version"}}, {"modinfo", []string{"modinfo", "drbd"}},
 		{"lsblk", []string{"lsblk"}}, {"lsblk.json", []string{"lsblk", "--json", "--output-all"}},
 		{"lvs", []string{"lvs", "-a", "-o", "+devices"}}, {"vgs", []string{"vgs"}}, {"pvs", []string{"pvs"}},
-		{"zfs-list", []string{"zfs", "list", "-t", "all"}}, {"zpool-list", []string{"zpool", "list"}}, {"zpool-status", []string{"zpool", "status"}},
+		{"zfs-list", []string{"zfs", "list", "-t", "all"}}, {"zpool-list", []string{"zpool", "list"}},
+		{"zpool-status", []string{"zpool", "status"}},
 		{"drbd-reactorctl-status", []string{"drbd-reactorctl", "status"}},
 	}
 }
@@ -55,8 +58,9 @@ func commands(since time.Time) []command {
 func files() map[string]string {
 	return map[string]string{
 		"/proc/drbd": "", "/proc/sys/kernel/tainted": "proc-sys-kernel", "/etc/lvm/lvm.conf": "", "/etc/os-release": "",
-		"/etc/linstor/linstor_satellite.toml": "", "/etc/drbd-reactor.toml": "", "/etc/drbd-reactor.d/*": "drbd-reactor.d",
-		"/etc/drbd.d/*": "drbd.d", "/var/lib/linstor.d/*.res": "res",
+		"/etc/linstor/linstor_satellite.toml": "", "/etc/drbd-reactor.toml": "",
+		"/etc/drbd-reactor.d/*": "drbd-reactor.d",
+		"/etc/drbd.d/*":         "drbd.d", "/var/lib/linstor.d/*.res": "res",
 	}
 }
 

@@ -20,8 +20,10 @@ func GroupVersion() schema.GroupVersion {
 
 // AddToScheme registers the types of this package with a scheme.
 func AddToScheme(s *runtime.Scheme) error {
-	s.AddKnownTypes(GroupVersion(), &LinstorCluster{}, &LinstorClusterList{}, &LinstorSatellite{}, &LinstorSatelliteList{},
-		&LinstorSatelliteConfiguration{}, &LinstorSatelliteConfigurationList{}, &LinstorNodeConnection{}, &LinstorNodeConnectionList{})
+	s.AddKnownTypes(GroupVersion(), &LinstorCluster{}, &LinstorClusterList{}, &LinstorSatellite{},
+		&LinstorSatelliteList{},
+		&LinstorSatelliteConfiguration{}, &LinstorSatelliteConfigurationList{}, &LinstorNodeConnection{},
+		&LinstorNodeConnectionList{})
 	metav1.AddToGroupVersion(s, GroupVersion())
 	return nil
 }

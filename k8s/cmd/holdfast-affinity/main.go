@@ -27,12 +27,17 @@ func main() {
 	)
 	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	flag.StringVar(&cfg.Namespace, "property-namespace", "Aux/topology", "namespace of the node properties that are topology keys; must match the CSI driver")
+	flag.StringVar(&cfg.Namespace, "property-namespace", "Aux/topology",
+		"namespace of the node properties that are topology keys; must match the CSI driver")
 	flag.DurationVar(&cfg.Interval, "reconcile-rate", 15*time.Second, "interval between polls of the storage cluster")
-	flag.DurationVar(&cfg.Resync, "resync-rate", 15*time.Minute, "interval at which volumes are checked even if no replica has moved")
+	flag.DurationVar(&cfg.Resync, "resync-rate", 15*time.Minute,
+		"interval at which volumes are checked even if no replica has moved")
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
-	for _, name := range []string{"timeout", "workers", "metrics-address", "leader-election", "leader-election-lease-name", "leader-election-namespace", "v"} {
-		flag.Func(name, "ignored; accepted for compatibility with existing manifests", func(string) error { return nil })
+	for _, name := range []string{"timeout", "workers", "metrics-address", "leader-election",
+		"leader-election-lease-name", "leader-election-namespace", "v"} {
+		flag.Func(name, "ignored; accepted for compatibility with existing manifests", func(string) error {
+			return nil
+		})
 	}
 	flag.Parse()
 	cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))

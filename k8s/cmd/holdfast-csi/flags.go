@@ -37,25 +37,38 @@ func parse(args []string, out *os.File) (settings, error) {
 	f.StringVar(&s.node, "node", host, "name of this node in the storage cluster")
 	f.StringVar(&s.connect.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	f.StringVar(&s.connect.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	f.Float64Var(&s.connect.PerSecond, "linstor-api-requests-per-second", 0, "maximum rate of requests to the controller; 0 means no limit")
+	f.Float64Var(&s.connect.PerSecond, "linstor-api-requests-per-second", 0,
+		"maximum rate of requests to the controller; 0 means no limit")
 	f.IntVar(&s.connect.Burst, "linstor-api-burst", 1, "number of requests that may exceed the rate limit in a burst")
 	f.StringVar(&s.namespace, "property-namespace", "Aux", "namespace of the node properties that are topology keys")
 	f.BoolVar(&s.poolLabels, "label-by-storage-pool", true, "add a topology key for every storage pool")
-	f.Var(&s.access, "default-remote-access-policy", "which nodes without a replica may access a volume: true, false, or a list of rules")
-	f.BoolVar(&s.sharedBlocks, "disable-rwx-block-validation", false, "allow any pods on two nodes to write to a raw block volume, not only the pods of one virtual machine")
-	f.BoolVar(&s.enableRWX, "enable-rwx", os.Getenv(nfsNamespaceEnv) != "", "allow ReadWriteMany file systems; each is mounted and exported by an NFS server pod")
-	f.StringVar(&s.nfsNamespace, "nfs-service-namespace", os.Getenv(nfsNamespaceEnv), "namespace of the NFS servers ("+nfsNamespaceEnv+")")
-	f.StringVar(&s.registrationDir, "registration-dir", "", "directory in which the kubelet discovers plugins (/registration); if empty, node-driver-registrar registers the driver")
-	f.StringVar(&s.kubeletSocket, "kubelet-registration-path", "/var/lib/kubelet/plugins/linstor.csi.linbit.com/csi.sock", "path of the driver's socket as seen by the kubelet")
-	f.BoolVar(&s.consistencyGroups, "enable-consistency-groups", false, "provision claims with the same label linstor.csi.linbit.com/consistency-group as volumes of one resource")
-	f.BoolVar(&s.snapshotClasses, "enable-volume-snapshot-classes", true, "create the remotes of volume snapshot classes before their first snapshot")
+	f.Var(&s.access, "default-remote-access-policy",
+		"which nodes without a replica may access a volume: true, false, or a list of rules")
+	f.BoolVar(&s.sharedBlocks, "disable-rwx-block-validation", false,
+		"allow any pods on two nodes to write to a raw block volume, not only the pods of one virtual machine")
+	f.BoolVar(&s.enableRWX, "enable-rwx", os.Getenv(nfsNamespaceEnv) != "",
+		"allow ReadWriteMany file systems; each is mounted and exported by an NFS server pod")
+	f.StringVar(&s.nfsNamespace, "nfs-service-namespace", os.Getenv(nfsNamespaceEnv),
+		"namespace of the NFS servers ("+nfsNamespaceEnv+")")
+	f.StringVar(&s.registrationDir, "registration-dir", "",
+		"directory in which the kubelet discovers plugins (/registration); if empty, "+
+			"node-driver-registrar registers the driver")
+	f.StringVar(&s.kubeletSocket, "kubelet-registration-path",
+		"/var/lib/kubelet/plugins/linstor.csi.linbit.com/csi.sock",
+		"path of the driver's socket as seen by the kubelet")
+	f.BoolVar(&s.consistencyGroups, "enable-consistency-groups", false,
+		"provision claims with the same label linstor.csi.linbit.com/consistency-group as volumes of one resource")
+	f.BoolVar(&s.snapshotClasses, "enable-volume-snapshot-classes", true,
+		"create the remotes of volume snapshot classes before their first snapshot")
 	f.Func("log-level", "debug, info, warn or error", func(level string) error {
 		aliases := map[string]string{"trace": "debug", "warning": "warn", "fatal": "error", "panic": "error"}
 		return s.level.UnmarshalText([]byte(cmp.Or(aliases[level], level)))
 	})
 	f.BoolVar(&s.showVersion, "version", false, "print the version")
 	for name, reason := range ignoredFlags() {
-		f.Func(name, "ignored, accepted for compatibility with existing manifests: "+reason, func(string) error { return nil })
+		f.Func(name, "ignored, accepted for compatibility with existing manifests: "+reason, func(string) error {
+			return nil
+		})
 	}
 	err := f.Parse(args)
 	if err == nil && s.enableRWX && s.nfsNamespace == "" {

@@ -68,11 +68,27 @@ func run(ctx context.Context, s settings, log *slog.Logger) error {
 		return err
 	}
 	if api == nil && s.consistencyGroups {
-		return errors.New("--enable-consistency-groups must read the labels of claims; run the driver in a pod with a service account")
+		return errors.New("--enable-consistency-groups must read the labels of claims; " +
+			"run the driver in a pod with a service account")
 	}
-	ctl := controller.New(controller.Config{Client: c, Kube: api, ConsistencyGroups: s.consistencyGroups, Class: class.Config{Namespace: s.namespace, Access: access.Policy(s.access)},
-		PoolLabels: s.poolLabels, SharedBlocks: s.sharedBlocks, NFSNamespace: s.activeNFSNamespace(), Version: version, Log: log})
-	nodeServer := node.New(node.Config{Client: c, Mounter: mount.Host{}, Node: s.node, Namespace: s.namespace, PoolLabels: s.poolLabels})
+	ctl := controller.New(controller.Config{
+		Client:            c,
+		Kube:              api,
+		ConsistencyGroups: s.consistencyGroups,
+		Class:             class.Config{Namespace: s.namespace, Access: access.Policy(s.access)},
+		PoolLabels:        s.poolLabels,
+		SharedBlocks:      s.sharedBlocks,
+		NFSNamespace:      s.activeNFSNamespace(),
+		Version:           version,
+		Log:               log,
+	})
+	nodeServer := node.New(node.Config{
+		Client:     c,
+		Mounter:    mount.Host{},
+		Node:       s.node,
+		Namespace:  s.namespace,
+		PoolLabels: s.poolLabels,
+	})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		return serve.Run(ctx, l, log, func(srv *grpc.Server) {
@@ -124,7 +140,10 @@ func register(ctx context.Context, s settings, nodeServer *node.Server, log *slo
 	}
 	for ctx.Err() == nil {
 		var registeredKeys []string
-		err := connect.Retry(ctx, retryInterval, func(ctx context.Context) (err error) { registeredKeys, err = keys(ctx); return err },
+		err := connect.Retry(ctx, retryInterval, func(ctx context.Context) (err error) {
+			registeredKeys, err = keys(ctx)
+			return err
+		},
 			func(err error) {
 				log.Warn("waiting for the node to join the storage cluster", "node", s.node, "error", err)
 			})
@@ -137,7 +156,12 @@ func register(ctx context.Context, s settings, nodeServer *node.Server, log *slo
 				cancel()
 			}
 		})
-		k := &serve.Registrar{Dir: s.registrationDir, Socket: s.kubeletSocket, Log: log, OnRejected: func() { time.AfterFunc(retryInterval, cancel) }}
+		k := &serve.Registrar{
+			Dir:        s.registrationDir,
+			Socket:     s.kubeletSocket,
+			Log:        log,
+			OnRejected: func() { time.AfterFunc(retryInterval, cancel) },
+		}
 		err = k.Run(runCtx)
 		cancel()
 		if err != nil {

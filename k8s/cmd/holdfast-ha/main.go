@@ -86,16 +86,22 @@ func parse(args []string) (settings, error) {
 	f.StringVar(&s.agent.Node, "node-name", os.Getenv("NODE_NAME"), "name of this node")
 	f.StringVar(&s.connect.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	f.StringVar(&s.connect.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	f.DurationVar(&s.agent.Timeout, "fail-over-timeout", 5*time.Second, "how long a node must be unreachable before its pods are evicted")
-	f.Int64Var(&s.grace, "grace-period-seconds", 10, "termination grace period for pods on a node that is still reachable")
-	f.DurationVar(&s.agent.Resync, "resync-interval", 15*time.Second, "interval between checks when there are no events")
-	f.BoolVar(&s.agent.NoTaints, "disable-node-taints", false, "do not taint nodes; detaching volumes then takes up to a minute longer")
-	f.BoolVar(&s.agent.Pods.Unsafe, "fail-over-unsafe-pods", false, "also evict pods that have no owner or that use other storage")
+	f.DurationVar(&s.agent.Timeout, "fail-over-timeout", 5*time.Second,
+		"how long a node must be unreachable before its pods are evicted")
+	f.Int64Var(&s.grace, "grace-period-seconds", 10,
+		"termination grace period for pods on a node that is still reachable")
+	f.DurationVar(&s.agent.Resync, "resync-interval", 15*time.Second,
+		"interval between checks when there are no events")
+	f.BoolVar(&s.agent.NoTaints, "disable-node-taints", false,
+		"do not taint nodes; detaching volumes then takes up to a minute longer")
+	f.BoolVar(&s.agent.Pods.Unsafe, "fail-over-unsafe-pods", false,
+		"also evict pods that have no owner or that use other storage")
 	f.StringVar(&s.health, "health-bind-address", ":8000", "listen address for /healthz")
 	f.StringVar(&s.explain, "explain", "", "print which volumes would fail over from this `node`, or why not, and exit")
 	f.TextVar(&s.level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	f.BoolVar(&s.showVersion, "version", false, "print the version")
-	for _, name := range []string{"drbd-status-interval", "operations-timeout", "reconcile-interval", "request-timeout", "satellite-pod-label", "v"} {
+	for _, name := range []string{"drbd-status-interval", "operations-timeout", "reconcile-interval", "request-timeout",
+		"satellite-pod-label", "v"} {
 		f.Func(name, "ignored; accepted for compatibility with existing manifests", func(string) error { return nil })
 	}
 	err := f.Parse(args)

@@ -37,11 +37,13 @@ func checkFileHandles(dir string) error {
 	defer f.Close()
 	h, _, err := unix.NameToHandleAt(int(f.Fd()), "", unix.AT_EMPTY_PATH)
 	if err != nil {
-		return fmt.Errorf("cannot get a file handle in %s: %w; the pod's seccomp profile must allow name_to_handle_at", dir, err)
+		return fmt.Errorf("cannot get a file handle in %s: %w; the pod's seccomp profile must allow name_to_handle_at",
+			dir, err)
 	}
 	fd, err := unix.OpenByHandleAt(int(f.Fd()), h, unix.O_RDONLY)
 	if err != nil {
-		return fmt.Errorf("cannot open a file handle in %s: %w; the pod needs the capability DAC_READ_SEARCH and a seccomp profile that allows open_by_handle_at", dir, err)
+		return fmt.Errorf("cannot open a file handle in %s: %w; the pod needs the capability DAC_READ_SEARCH and a "+
+			"seccomp profile that allows open_by_handle_at", dir, err)
 	}
 	return unix.Close(fd)
 }
@@ -58,7 +60,8 @@ func run(volume, squash, file string) error {
 	if file != "" {
 		data, err := os.ReadFile(file)
 		if err != nil {
-			return fmt.Errorf("nfsConfigTemplate: %w; mount the file into the servers with nfsServer.podTemplate of the LinstorCluster", err)
+			return fmt.Errorf("nfsConfigTemplate: %w; mount the file into the servers with nfsServer.podTemplate of "+
+				"the LinstorCluster", err)
 		}
 		text = string(data)
 	}
@@ -74,7 +77,9 @@ func run(volume, squash, file string) error {
 	}
 	server, err := exec.LookPath("ganesha.nfsd")
 	if err != nil {
-		return fmt.Errorf("NFS-Ganesha is missing from the image, which needs the packages nfs-ganesha and nfs-ganesha-vfs: %w", err)
+		return fmt.Errorf("NFS-Ganesha is missing from the image, "+
+			"which needs the packages nfs-ganesha and nfs-ganesha-vfs: %w", err)
 	}
-	return syscall.Exec(server, []string{server, "-F", "-L", "STDOUT", "-N", "EVENT", "-p", "/run/ganesha/pid", "-f", configPath}, os.Environ())
+	return syscall.Exec(server, []string{server, "-F", "-L", "STDOUT", "-N", "EVENT", "-p", "/run/ganesha/pid", "-f",
+		configPath}, os.Environ())
 }

@@ -34,7 +34,8 @@ func main() {
 	namespace := flag.String("namespace", os.Getenv("POD_NAMESPACE"), "namespace in which the storage cluster runs")
 	healthAddr := flag.String("health-probe-bind-address", ":8081", "listen address for /healthz and /readyz")
 	metricsAddr := flag.String("metrics-bind-address", "0", "listen address for /metrics; 0 disables metrics")
-	leaderElect := flag.Bool("leader-elect", false, "enable leader election, so that only one of several operators is active")
+	leaderElect := flag.Bool("leader-elect", false,
+		"enable leader election, so that only one of several operators is active")
 	var level slog.Level
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	images := map[string]string{}
@@ -71,30 +72,55 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 		return fmt.Errorf("cannot load the Kubernetes client configuration: %w", err)
 	}
 	m, err := ctrl.NewManager(cfg, ctrl.Options{
-		Scheme: scheme, HealthProbeBindAddress: healthAddr, Metrics: metrics.Options{BindAddress: metricsAddr},
-		LeaderElection: leaderElect, LeaderElectionID: "holdfast-operator", LeaderElectionNamespace: namespace, LeaderElectionReleaseOnCancel: true,
+		Scheme:                        scheme,
+		HealthProbeBindAddress:        healthAddr,
+		Metrics:                       metrics.Options{BindAddress: metricsAddr},
+		LeaderElection:                leaderElect,
+		LeaderElectionID:              "holdfast-operator",
+		LeaderElectionNamespace:       namespace,
+		LeaderElectionReleaseOnCancel: true,
 		// Volumes do not depend on the operator, so its lease is renewed infrequently.
-		LeaseDuration: new(time.Minute), RenewDeadline: new(40 * time.Second), RetryPeriod: new(15 * time.Second),
+		LeaseDuration: new(time.Minute),
+		RenewDeadline: new(40 * time.Second),
+		RetryPeriod:   new(15 * time.Second),
 		// Nodes and the operator's custom resources are cluster-scoped; everything else is in the namespace.
-		Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}, DefaultTransform: cache.TransformStripManagedFields(), ByObject: map[client.Object]cache.ByObject{
-			&corev1.Node{}:             {Transform: reconcile.SlimNode},
-			&corev1.PersistentVolume{}: {Transform: reconcile.SlimVolume},
-			&corev1.Pod{}:              {Label: reconcile.ComponentPods(), Transform: reconcile.SlimPod},
-		}},
+		Cache: cache.Options{
+			DefaultNamespaces: map[string]cache.Config{namespace: {}},
+			DefaultTransform:  cache.TransformStripManagedFields(),
+			ByObject: map[client.Object]cache.ByObject{
+				&corev1.Node{}:             {Transform: reconcile.SlimNode},
+				&corev1.PersistentVolume{}: {Transform: reconcile.SlimVolume},
+				&corev1.Pod{}:              {Label: reconcile.ComponentPods(), Transform: reconcile.SlimPod},
+			},
+		},
 		Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
 	})
 	if err != nil {
 		return fmt.Errorf("cannot create the controller manager: %w", err)
 	}
 	ctx := ctrl.SetupSignalHandler()
-	self, err := inspectOperatorPod(ctx, m.GetAPIReader(), client.ObjectKey{Namespace: namespace, Name: os.Getenv("POD_NAME")})
+	self, err := inspectOperatorPod(ctx, m.GetAPIReader(), client.ObjectKey{
+		Namespace: namespace,
+		Name:      os.Getenv("POD_NAME"),
+	})
 	if err != nil {
 		return err
 	}
-	err = reconcile.Setup(m, reconcile.Common{Client: m.GetClient(), Namespace: namespace, Images: images, Operator: self, Rendered: &manifest.Cache{},
+	err = reconcile.Setup(m, reconcile.Common{
+		Client:    m.GetClient(),
+		Namespace: namespace,
+		Images:    images,
+		Operator:  self,
+		Rendered:  &manifest.Cache{},
 		Storage: func(controllers, token string, certificates *tls.Config) (*storage.Client, error) {
-			return storage.New(storage.Config{Controllers: []string{controllers}, Token: token, TLS: certificates, UserAgent: "holdfast-operator/" + version})
-		}})
+			return storage.New(storage.Config{
+				Controllers: []string{controllers},
+				Token:       token,
+				TLS:         certificates,
+				UserAgent:   "holdfast-operator/" + version,
+			})
+		},
+	})
 	if err != nil {
 		return err
 	}
@@ -108,7 +134,9 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 }
 
 // inspectOperatorPod returns the operator's image and the pull secrets of its pod that exist.
-func inspectOperatorPod(ctx context.Context, c client.Reader, key client.ObjectKey) (self manifest.Operator, err error) {
+func inspectOperatorPod(
+	ctx context.Context, c client.Reader, key client.ObjectKey,
+) (self manifest.Operator, err error) {
 	if key.Name == "" {
 		return self, nil
 	}

@@ -28,8 +28,10 @@ func main() {
 	conn := connect.Settings{UserAgent: "holdfast-scheduler/" + version}
 	flag.StringVar(&conn.Controllers, "linstor-endpoint", "", "comma-separated list of controllers (LS_CONTROLLERS)")
 	flag.StringVar(&conn.TokenFile, "bearer-token", "", "file that contains the bearer token for the controller")
-	flag.StringVar(&s.Namespace, "property-namespace", "Aux/topology", "namespace of the node properties that are topology keys; must match the CSI driver")
-	keys := flag.String("near", "rack,topology.kubernetes.io/zone,topology.kubernetes.io/region", "topology keys that define the distance between nodes, narrowest first")
+	flag.StringVar(&s.Namespace, "property-namespace", "Aux/topology",
+		"namespace of the node properties that are topology keys; must match the CSI driver")
+	keys := flag.String("near", "rack,topology.kubernetes.io/zone,topology.kubernetes.io/region",
+		"topology keys that define the distance between nodes, narrowest first")
 	address := flag.String("address", ":8099", "listen address for /filter, /prioritize and /healthz")
 	flag.TextVar(&level, "log-level", slog.LevelInfo, "debug, info, warn or error")
 	flag.Parse()

@@ -14,14 +14,16 @@ type kubectlFunc func(args ...string) (string, error)
 
 // execArgs returns the kubectl arguments that run a linstor command line in the controller's pod.
 func execArgs(run kubectlFunc, line []string, tty bool) ([]string, error) {
-	pods, err := run("get", "pods", "--all-namespaces", "--selector", controllerLabel, "--field-selector", "status.phase=Running",
+	pods, err := run("get", "pods", "--all-namespaces", "--selector", controllerLabel, "--field-selector",
+		"status.phase=Running",
 		"--output", `jsonpath={range .items[*]}{.metadata.namespace} {.metadata.name}{"\n"}{end}`)
 	if err != nil {
 		return nil, fmt.Errorf("cannot find the controller: %w", err)
 	}
 	found := strings.Fields(pods)
 	if len(found) < 2 {
-		return nil, errors.New("no running pod has the label " + controllerLabel + "; run 'kubectl get pods -A -l " + controllerLabel + "' for details")
+		return nil, errors.New("no running pod has the label " + controllerLabel + "; run 'kubectl get pods -A -l " +
+			controllerLabel + "' for details")
 	}
 	out := []string{"exec", "--stdin", "--namespace", found[0], found[1], "--container", "linstor-controller"}
 	if tty {
@@ -54,7 +56,8 @@ func expandArg(run kubectlFunc, arg string) ([]string, error) {
 	}
 	claims := []string{name}
 	if kind == "pod" {
-		out, err := run(append([]string{"get", "pod", name, "--output", "jsonpath={.spec.volumes[*].persistentVolumeClaim.claimName}"}, namespaceArgs...)...)
+		out, err := run(append([]string{"get", "pod", name, "--output",
+			"jsonpath={.spec.volumes[*].persistentVolumeClaim.claimName}"}, namespaceArgs...)...)
 		if err != nil {
 			return nil, fmt.Errorf("cannot get pod %s: %w", name, err)
 		}
@@ -64,7 +67,8 @@ func expandArg(run kubectlFunc, arg string) ([]string, error) {
 	}
 	var all []string
 	for _, c := range claims {
-		pv, err := run(append([]string{"get", "pvc", c, "--output", "jsonpath={.spec.volumeName}"}, namespaceArgs...)...)
+		pv, err := run(append([]string{"get", "pvc", c, "--output", "jsonpath={.spec.volumeName}"},
+			namespaceArgs...)...)
 		if err != nil {
 			return nil, fmt.Errorf("cannot get claim %s: %w", c, err)
 		}

@@ -26,7 +26,8 @@ func fakeKubectl(args ...string) (string, error) {
 }
 
 func TestExecArgs(t *testing.T) {
-	start := []string{"exec", "--stdin", "--namespace", "storage", "linstor-controller-1", "--container", "linstor-controller", "--", "linstor"}
+	start := []string{"exec", "--stdin", "--namespace", "storage", "linstor-controller-1", "--container",
+		"linstor-controller", "--", "linstor"}
 	for line, want := range map[string]string{
 		"node list":                      "node list",
 		"resource list -r pvc:shop/data": "resource list -r pvc-1",
@@ -38,12 +39,20 @@ func TestExecArgs(t *testing.T) {
 			t.Errorf("%s: got %v, %v", line, got, err)
 		}
 	}
-	for line, wantErr := range map[string]string{"x pvc:new": "no volume yet", "x pvc:none": "none", "x pod:none": "none", "x pvc:-A": "not a valid name"} {
-		if got, err := execArgs(fakeKubectl, strings.Fields(line), false); err == nil || !strings.Contains(err.Error(), wantErr) {
+	for line, wantErr := range map[string]string{
+		"x pvc:new":  "no volume yet",
+		"x pvc:none": "none",
+		"x pod:none": "none",
+		"x pvc:-A":   "not a valid name",
+	} {
+		if got, err := execArgs(fakeKubectl, strings.Fields(line), false); err == nil ||
+			!strings.Contains(err.Error(), wantErr) {
 			t.Errorf("%s: got %v, %v; want an error containing %q", line, got, err, wantErr)
 		}
 	}
-	if _, err := execArgs(func(...string) (string, error) { return "", nil }, nil, false); err == nil || !strings.Contains(err.Error(), controllerLabel) {
+	if _, err := execArgs(func(...string) (string, error) {
+		return "", nil
+	}, nil, false); err == nil || !strings.Contains(err.Error(), controllerLabel) {
 		t.Errorf("without a controller: got error %v", err)
 	}
 }

@@ -55,9 +55,15 @@ func Desired(p access.Policy, replicas []access.Segments) *corev1.VolumeNodeAffi
 	for _, s := range p.Accessible(replicas) {
 		var term corev1.NodeSelectorTerm
 		for k, v := range s {
-			term.MatchExpressions = append(term.MatchExpressions, corev1.NodeSelectorRequirement{Key: k, Operator: corev1.NodeSelectorOpIn, Values: []string{v}})
+			term.MatchExpressions = append(term.MatchExpressions, corev1.NodeSelectorRequirement{
+				Key:      k,
+				Operator: corev1.NodeSelectorOpIn,
+				Values:   []string{v},
+			})
 		}
-		slices.SortFunc(term.MatchExpressions, func(a, b corev1.NodeSelectorRequirement) int { return strings.Compare(a.Key, b.Key) })
+		slices.SortFunc(term.MatchExpressions, func(a, b corev1.NodeSelectorRequirement) int {
+			return strings.Compare(a.Key, b.Key)
+		})
 		terms = append(terms, term)
 	}
 	if len(terms) == 0 {
@@ -94,7 +100,13 @@ func canonicalTerms(a *corev1.VolumeNodeAffinity) []string {
 // Replacement returns a copy of a persistent volume with a new affinity. The copy keeps the old UID, which
 // identifies the old object until it is deleted.
 func Replacement(old *corev1.PersistentVolume, a *corev1.VolumeNodeAffinity) *corev1.PersistentVolume {
-	out := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: old.Name, UID: old.UID, Labels: old.Labels, Annotations: old.Annotations, Finalizers: old.Finalizers}}
+	out := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{
+		Name:        old.Name,
+		UID:         old.UID,
+		Labels:      old.Labels,
+		Annotations: old.Annotations,
+		Finalizers:  old.Finalizers,
+	}}
 	out.Spec = *old.Spec.DeepCopy()
 	out.Spec.NodeAffinity = a
 	return out

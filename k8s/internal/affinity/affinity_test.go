@@ -24,9 +24,12 @@ func TestDesired(t *testing.T) {
 	a := access.Segments{access.HostnameKey: "a", "zone": "1"}
 	b := access.Segments{access.HostnameKey: "b", "zone": "1"}
 	for policy, want := range map[string]string{
-		"true":               `null`,
-		"false":              `{required: {nodeSelectorTerms: [{matchExpressions: [{key: linbit.com/hostname, operator: In, values: [b]}]}, {matchExpressions: [{key: linbit.com/hostname, operator: In, values: [a]}]}]}}`,
-		"- fromSame: [zone]": `{required: {nodeSelectorTerms: [{matchExpressions: [{key: zone, operator: In, values: ["1"]}]}]}}`,
+		"true": `null`,
+		"false": `{required: {nodeSelectorTerms: [{matchExpressions: [{key: linbit.com/hostname, ` +
+			`operator: In, values: [b]}]}, {matchExpressions: [{key: linbit.com/hostname, operator: In, ` +
+			`values: [a]}]}]}}`,
+		"- fromSame: [zone]": `{required: {nodeSelectorTerms: [{matchExpressions: [{key: zone, operator: In, ` +
+			`values: ["1"]}]}]}}`,
 	} {
 		p, err := access.Parse(policy)
 		if err != nil {
@@ -45,17 +48,22 @@ func TestDesired(t *testing.T) {
 func TestPolicy(t *testing.T) {
 	fromClass := func() (access.Policy, error) { return access.Local(), nil }
 	for text, want := range map[string]string{
-		`{spec: {csi: {volumeAttributes: {linstor.csi.linbit.com/remote-access-policy: "true"}}}}`:               "true",
-		`{spec: {csi: {volumeAttributes: {linstor.csi.linbit.com/remote-access-policy: "- fromSame: [zone]"}}}}`: "- fromSame:\n    - zone\n",
+		`{spec: {csi: {volumeAttributes: {linstor.csi.linbit.com/remote-access-policy: ` +
+			`"true"}}}}`: "true",
+		`{spec: {csi: {volumeAttributes: {linstor.csi.linbit.com/remote-access-policy: "- fromSame: ` +
+			`[zone]"}}}}`: "- fromSame:\n    - zone\n",
 		`{spec: {csi: {}}}`: "false",
-		`{metadata: {annotations: {override.piraeus.io/n1: "true"}}, spec: {csi: {volumeAttributes: {linstor.csi.linbit.com/remote-access-policy: "false"}}}}`: "true",
+		`{metadata: {annotations: {override.piraeus.io/n1: "true"}}, spec: {csi: {volumeAttributes: ` +
+			`{linstor.csi.linbit.com/remote-access-policy: "false"}}}}`: "true",
 	} {
 		p, err := Policy(parseYAML[corev1.PersistentVolume](t, text), fromClass)
 		if err != nil || p.String() != want {
 			t.Errorf("%s: got %s, %v; want %s", text, p, err, want)
 		}
 	}
-	if _, err := Policy(parseYAML[corev1.PersistentVolume](t, `{spec: {csi: {}}}`), func() (access.Policy, error) { return nil, errors.New("no class") }); err == nil {
+	if _, err := Policy(parseYAML[corev1.PersistentVolume](t, `{spec: {csi: {}}}`), func() (access.Policy, error) {
+		return nil, errors.New("no class")
+	}); err == nil {
 		t.Error("Policy succeeded for a volume with an unknown policy")
 	}
 }

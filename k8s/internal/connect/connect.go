@@ -43,8 +43,14 @@ func Client(s Settings, getenv func(string) string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg := client.Config{Controllers: []string{cmp.Or(s.Controllers, getenv("LS_CONTROLLERS"))}, TLS: conf, Token: token, UserAgent: s.UserAgent,
-		User: getenv("LS_USERNAME"), Password: getenv("LS_PASSWORD")}
+	cfg := client.Config{
+		Controllers: []string{cmp.Or(s.Controllers, getenv("LS_CONTROLLERS"))},
+		TLS:         conf,
+		Token:       token,
+		UserAgent:   s.UserAgent,
+		User:        getenv("LS_USERNAME"),
+		Password:    getenv("LS_PASSWORD"),
+	}
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.TLSClientConfig, base.MaxIdleConnsPerHost, base.DialContext = conf, 8, dial
 	cfg.Transport = base

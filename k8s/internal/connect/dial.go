@@ -21,11 +21,14 @@ const (
 // keeps routing to the dead pod until Kubernetes notices the failure too, so several short attempts work
 // better than one long attempt.
 func dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: ackTimeout / 2, Interval: time.Second, Count: 3}, Control: setUserTimeout}
+	d := net.Dialer{
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: ackTimeout / 2, Interval: time.Second, Count: 3},
+		Control:         setUserTimeout,
+	}
 	for attempt := range dialAttempts {
 		d.Timeout = time.Second << (attempt / 2) // later attempts allow for slow DNS
 		conn, err = d.DialContext(ctx, network, address)
-		if !os.IsTimeout(err) && !errors.Is(err, syscall.EHOSTUNREACH) || ctx.Err() != nil {
+		if (!os.IsTimeout(err) && !errors.Is(err, syscall.EHOSTUNREACH)) || ctx.Err() != nil {
 			break
 		}
 	}
@@ -35,7 +38,8 @@ func dial(ctx context.Context, network, address string) (conn net.Conn, err erro
 func setUserTimeout(_, _ string, c syscall.RawConn) error {
 	var sockoptErr error
 	err := c.Control(func(fd uintptr) {
-		sockoptErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds()))
+		sockoptErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT,
+			int(ackTimeout.Milliseconds()))
 	})
 	return errors.Join(err, sockoptErr)
 }

@@ -51,8 +51,17 @@ func RecordEvent(ctx context.Context, c client.Client, e Event) error {
 	if namespace == "" {
 		namespace = metav1.NamespaceDefault
 	}
-	err := c.Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{GenerateName: e.Component + "-", Namespace: namespace}, InvolvedObject: e.Object,
-		Type: e.Type, Reason: e.Reason, Message: e.Message, FirstTimestamp: now, LastTimestamp: now, Count: 1, Source: corev1.EventSource{Component: e.Component, Host: e.Host}})
+	err := c.Create(ctx, &corev1.Event{
+		ObjectMeta:     metav1.ObjectMeta{GenerateName: e.Component + "-", Namespace: namespace},
+		InvolvedObject: e.Object,
+		Type:           e.Type,
+		Reason:         e.Reason,
+		Message:        e.Message,
+		FirstTimestamp: now,
+		LastTimestamp:  now,
+		Count:          1,
+		Source:         corev1.EventSource{Component: e.Component, Host: e.Host},
+	})
 	if err != nil {
 		return fmt.Errorf("cannot record event %s for %s %s: %w", e.Reason, e.Object.Kind, e.Object.Name, err)
 	}

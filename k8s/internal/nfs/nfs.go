@@ -87,7 +87,8 @@ func Config(text string, e Export) (string, error) {
 	}
 	var out strings.Builder
 	if err := t.Execute(&out, e); err != nil {
-		return "", fmt.Errorf("cannot render the template; it may use Resource, Squash, Port, ExportID and DbusPrefix: %w", err)
+		return "", fmt.Errorf("cannot render the template; it may use Resource, Squash, Port, "+
+			"ExportID and DbusPrefix: %w", err)
 	}
 	return out.String(), nil
 }

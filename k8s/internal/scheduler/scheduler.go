@@ -37,8 +37,10 @@ func (c Cluster) UnfitReason(node string) string {
 		return strings.TrimSpace(fmt.Sprintf("the node's satellite is %s: %s", n.ConnectionStatus, n.ConnectionReason))
 	}
 	for _, replicas := range c.Volumes {
-		if disks := diskful(replicas); len(disks) > 0 && !supportsRemoteAccess(replicas) && !slices.ContainsFunc(disks, func(r v1.ResourceWithVolumes) bool { return strings.EqualFold(r.NodeName, node) }) {
-			return fmt.Sprintf("volume %s is not replicated and its data is on node %s", disks[0].Name, disks[0].NodeName)
+		if disks := diskful(replicas); len(disks) > 0 && !supportsRemoteAccess(replicas) && !slices.ContainsFunc(disks,
+			func(r v1.ResourceWithVolumes) bool { return strings.EqualFold(r.NodeName, node) }) {
+			return fmt.Sprintf("volume %s is not replicated and its data is on node %s",
+				disks[0].Name, disks[0].NodeName)
 		}
 	}
 	return ""

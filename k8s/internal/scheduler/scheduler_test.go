@@ -28,7 +28,8 @@ func TestFilterAndScore(t *testing.T) {
 - {name: web, node_name: n1, layer_object: {drbd: {}}, volumes: [{state: {disk_state: UpToDate}}]}
 - {name: web, node_name: n2, layer_object: {drbd: {}}, volumes: [{state: {disk_state: Inconsistent}}]}
 - {name: web, node_name: n3, flags: [DISKLESS, TIE_BREAKER], layer_object: {drbd: {}}, volumes: [{state: {disk_state: Diskless}}]}`)
-	local := parseYAML[[]v1.ResourceWithVolumes](t, `[{name: log, node_name: n2, layer_object: {storage: {}}, volumes: [{state: {disk_state: Created}}]}]`)
+	local := parseYAML[[]v1.ResourceWithVolumes](t,
+		`[{name: log, node_name: n2, layer_object: {storage: {}}, volumes: [{state: {disk_state: Created}}]}]`)
 	for _, tt := range []struct {
 		node    string
 		volumes [][]v1.ResourceWithVolumes
@@ -40,7 +41,8 @@ func TestFilterAndScore(t *testing.T) {
 		{"n3", [][]v1.ResourceWithVolumes{replicated}, 5, ""},
 		{"n4", [][]v1.ResourceWithVolumes{replicated}, 5, "the node's satellite is OFFLINE: no answer"},
 		{"n5", [][]v1.ResourceWithVolumes{replicated}, 0, "the node is not in the storage cluster"},
-		{"n1", [][]v1.ResourceWithVolumes{replicated, local}, 5, "volume log is not replicated and its data is on node n2"},
+		{"n1", [][]v1.ResourceWithVolumes{replicated, local}, 5,
+			"volume log is not replicated and its data is on node n2"},
 		{"n2", [][]v1.ResourceWithVolumes{replicated, local}, 5, ""},
 	} {
 		c.Volumes = tt.volumes

@@ -103,12 +103,15 @@ func (f *finder) add(backing, tags string, kind v1.ProviderKind, reason string) 
 func (f *finder) unique() ([]Pool, []Skipped) {
 	var out []Pool
 	for _, p := range f.pools {
-		i := slices.IndexFunc(f.pools, func(o Pool) bool { return strings.EqualFold(o.Name, p.Name) && o.Backing != p.Backing })
+		i := slices.IndexFunc(f.pools, func(o Pool) bool {
+			return strings.EqualFold(o.Name, p.Name) && o.Backing != p.Backing
+		})
 		if i < 0 {
 			out = append(out, p)
 			continue
 		}
-		f.skipped = append(f.skipped, Skipped{p.Backing, "the tag " + prefix + p.Name + " is on " + f.pools[i].Backing + " too"})
+		f.skipped = append(f.skipped,
+			Skipped{p.Backing, "the tag " + prefix + p.Name + " is on " + f.pools[i].Backing + " too"})
 	}
 	slices.SortFunc(out, func(a, b Pool) int { return cmp.Compare(a.Name, b.Name) })
 	return out, f.skipped

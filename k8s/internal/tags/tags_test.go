@@ -19,7 +19,8 @@ func TestFind(t *testing.T) {
 	if want := []Pool{{"data", "LVM", "vg0"}, {"thindata", "LVM_THIN", "vg1/thin"}}; !reflect.DeepEqual(pools, want) {
 		t.Errorf("got pools %v, want %v", pools, want)
 	}
-	want := []Skipped{{"vg2", "it has several tags: linstor-a01, linstor-b01"}, {"vg3", `"x" is not a valid storage pool name`}, {"vg1/root", "it is not a thin pool"},
+	want := []Skipped{{"vg2", "it has several tags: linstor-a01, linstor-b01"},
+		{"vg3", `"x" is not a valid storage pool name`}, {"vg1/root", "it is not a thin pool"},
 		{"vg4", "the tag linstor-twice is on vg5/t too"}, {"vg5/t", "the tag linstor-twice is on vg4 too"}}
 	if !reflect.DeepEqual(skipped, want) {
 		t.Errorf("got skipped %v, want %v", skipped, want)
@@ -30,7 +31,11 @@ func TestFind(t *testing.T) {
 }
 
 func TestClasses(t *testing.T) {
-	for nodes, want := range map[int][]string{0: nil, 2: {"linstor-fast-ssd-r1", "linstor-fast-ssd-r2"}, 9: {"linstor-fast-ssd-r1", "linstor-fast-ssd-r2", "linstor-fast-ssd-r3"}} {
+	for nodes, want := range map[int][]string{
+		0: nil,
+		2: {"linstor-fast-ssd-r1", "linstor-fast-ssd-r2"},
+		9: {"linstor-fast-ssd-r1", "linstor-fast-ssd-r2", "linstor-fast-ssd-r3"},
+	} {
 		if got := slices.Sorted(maps.Keys(Classes("Fast_ssd", nodes))); !reflect.DeepEqual(got, want) {
 			t.Errorf("on %d nodes: %v, want %v", nodes, got, want)
 		}

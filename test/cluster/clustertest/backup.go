@@ -23,7 +23,14 @@ func ForBackups(t *testing.T) *Cluster {
 func (c *Cluster) CreateS3Remote() {
 	c.t.Helper()
 	c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-	c.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "s3r", Endpoint: "http://s3", Bucket: "b", Region: "r", AccessKey: "a", SecretKey: "s"})
+	c.Must("POST", "/v1/remotes/s3", v1.S3Remote{
+		RemoteName: "s3r",
+		Endpoint:   "http://s3",
+		Bucket:     "b",
+		Region:     "r",
+		AccessKey:  "a",
+		SecretKey:  "s",
+	})
 }
 
 // BackUp creates a backup and waits for it to finish.

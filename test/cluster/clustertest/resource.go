@@ -13,21 +13,31 @@ import (
 func (c *Cluster) CreateGroupOne(nodes ...string) {
 	c.t.Helper()
 	one := v1.FlexInt(1)
-	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "one", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one,
-		NodeNameList: nodes, LayerStack: []string{"drbd", "storage"}}})
+	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+		Name: "one",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one,
+			NodeNameList: nodes, LayerStack: []string{"drbd", "storage"}},
+	})
 }
 
 // Spawn spawns a resource with one volume of 1 GiB from a resource group, and returns the response.
 func (c *Cluster) Spawn(group, resource string) []v1.ApiCallRc {
 	c.t.Helper()
-	return c.Must("POST", "/v1/resource-groups/"+group+"/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: resource, VolumeSizes: []int64{1 << 20}})
+	return c.Must("POST", "/v1/resource-groups/"+group+"/spawn", v1.ResourceGroupSpawn{
+		ResourceDefinitionName: resource,
+		VolumeSizes:            []int64{1 << 20},
+	})
 }
 
 // DefineResource creates a resource definition with one volume of 65537 KiB and no replicas.
 func (c *Cluster) DefineResource(name string, props map[string]string) {
 	c.t.Helper()
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name, Props: props}})
-	c.Must("POST", "/v1/resource-definitions/"+name+"/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65537}})
+	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{
+		Name:  name,
+		Props: props,
+	}})
+	c.Must("POST", "/v1/resource-definitions/"+name+"/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65537}})
 }
 
 // OnPool returns the request body that creates a replica in a storage pool of a node.
@@ -66,7 +76,8 @@ func (c *Cluster) AwaitDisks(resource string, want map[string]string) {
 // DevicePath returns the device path of volume 0 of a resource on a node.
 func (c *Cluster) DevicePath(resource, node string) string {
 	c.t.Helper()
-	for _, r := range cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources?resources="+resource+"&nodes="+node) {
+	for _, r := range cluster.Get[[]v1.ResourceWithVolumes](c,
+		"/v1/view/resources?resources="+resource+"&nodes="+node) {
 		return r.Volumes[0].DevicePath
 	}
 	c.t.Fatalf("resource %s is not on %s", resource, node)

@@ -27,8 +27,10 @@ func (c *Cluster) ExpectRejected(method, path string, body any, want ...string) 
 // ExpectActionableError sends a request that must fail with an error that contains want and has a correction.
 func (c *Cluster) ExpectActionableError(method, path string, body any, want string) {
 	c.t.Helper()
-	if status, resp := c.Call(method, path, body); status < 400 || !strings.Contains(string(resp), want) || !strings.Contains(string(resp), `"correction"`) {
-		c.t.Errorf("%s %s returned %d %s, want an error that contains %q and has a correction", method, path, status, resp, want)
+	if status, resp := c.Call(method, path, body); status < 400 || !strings.Contains(string(resp), want) ||
+		!strings.Contains(string(resp), `"correction"`) {
+		c.t.Errorf("%s %s returned %d %s, want an error that contains %q and has a correction",
+			method, path, status, resp, want)
 	}
 }
 

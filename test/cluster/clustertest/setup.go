@@ -29,7 +29,10 @@ func (c *Cluster) StartWithDRBD(nodes int) {
 		c.Register(fmt.Sprintf("n%d", i+1))
 	}
 	for name, count := range map[string]v1.FlexInt{"three": 3, "two": 2} {
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: name, SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count}})
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         name,
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count},
+		})
 	}
 }
 
@@ -78,8 +81,11 @@ func WithEncryptedPair(t *testing.T) *Cluster {
 	c := WithDRBD(t, 2)
 	c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
 	count := v1.FlexInt(2)
-	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "safe", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count,
-		LayerStack: []string{"drbd", "luks", "storage"}}})
+	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+		Name: "safe",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count,
+			LayerStack: []string{"drbd", "luks", "storage"}},
+	})
 	c.Spawn("safe", "web")
 	c.AwaitDisks("web", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 	return c

@@ -40,7 +40,8 @@ func (c *Cluster) SnapshotData(node, resource, snapshot string) string {
 // it.
 func (c *Cluster) NewRestoreTarget(name string) v1.SnapshotRestore {
 	c.t.Helper()
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}})
+	c.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}})
 	return v1.SnapshotRestore{ToResource: name}
 }
 
@@ -64,11 +65,15 @@ func (p SnapshotHookPeer) Snapshot(ctx context.Context, c wire.SnapshotRequest) 
 // FailSnapshotOn returns a Wire function that makes the take phase fail on a node while *fail is set.
 func FailSnapshotOn(node string, fail *bool) func(*cluster.Node, link.Peer) link.Peer {
 	return func(n *cluster.Node, p link.Peer) link.Peer {
-		return SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {}, Reject: func(current wire.SnapshotPhase) error {
-			if *fail && n.Name == node && current == wire.SnapshotTake {
-				return context.DeadlineExceeded
-			}
-			return nil
-		}}
+		return SnapshotHookPeer{
+			Peer:    p,
+			Observe: func(wire.SnapshotPhase) {},
+			Reject: func(current wire.SnapshotPhase) error {
+				if *fail && n.Name == node && current == wire.SnapshotTake {
+					return context.DeadlineExceeded
+				}
+				return nil
+			},
+		}
 	}
 }

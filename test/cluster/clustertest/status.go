@@ -32,7 +32,7 @@ func (c *Cluster) ExpectAlerts(wanted ...string) {
 func checkUsage(t *testing.T, command string) {
 	t.Helper()
 	args := strings.Fields(command)
-	if len(args) == 0 || args[0] != "linstor" && args[0] != "holdfast" {
+	if len(args) == 0 || (args[0] != "linstor" && args[0] != "holdfast") {
 		return
 	}
 	var out strings.Builder

@@ -73,8 +73,16 @@ func (n node) run(ctx context.Context) error {
 	defer stop()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		return satserver.Run(ctx, satserver.Config{Listen: fmt.Sprint(":", n.port), Node: n.machine.Name(), Host: n.machine.Process(),
-			StateDir: filepath.Join(n.dir, "satellite"), ClaimTime: time.Hour, Workers: 2, Log: slog.With("node", n.machine.Name()), Version: "simulated"})
+		return satserver.Run(ctx, satserver.Config{
+			Listen:    fmt.Sprint(":", n.port),
+			Node:      n.machine.Name(),
+			Host:      n.machine.Process(),
+			StateDir:  filepath.Join(n.dir, "satellite"),
+			ClaimTime: time.Hour,
+			Workers:   2,
+			Log:       slog.With("node", n.machine.Name()),
+			Version:   "simulated",
+		})
 	})
 	g.Go(func() error {
 		defer stop()

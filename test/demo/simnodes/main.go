@@ -35,8 +35,16 @@ func main() {
 		name := fmt.Sprintf("demo-%d", i+1)
 		m := machine(name, *size<<30, network, fabric)
 		g.Go(func() error {
-			return satserver.Run(gctx, satserver.Config{Listen: fmt.Sprintf("127.0.0.1:%d", *port+i), Node: name, Host: m.Process(),
-				StateDir: filepath.Join(*state, name), ClaimTime: 10 * time.Minute, Workers: 2, Log: log, Version: "simulated"})
+			return satserver.Run(gctx, satserver.Config{
+				Listen:    fmt.Sprintf("127.0.0.1:%d", *port+i),
+				Node:      name,
+				Host:      m.Process(),
+				StateDir:  filepath.Join(*state, name),
+				ClaimTime: 10 * time.Minute,
+				Workers:   2,
+				Log:       log,
+				Version:   "simulated",
+			})
 		})
 	}
 	if err := g.Wait(); err != nil && ctx.Err() == nil {

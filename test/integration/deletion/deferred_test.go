@@ -38,7 +38,8 @@ func TestDeferredDeletionEndsWithDefinition(t *testing.T) {
 // a peer after its node reboots and loses the DRBD kernel state, whether it was requested before or during
 // the outage. The replica cannot be deactivated in the meantime.
 func TestDeferredDeletionSurvivesReboot(t *testing.T) {
-	const before, whileDown, deactivated = "requested before the outage", "requested during the outage", "deactivated during the outage"
+	const before, whileDown, deactivated = "requested before the outage", "requested during the outage",
+		"deactivated during the outage"
 	for _, name := range []string{before, whileDown, deactivated} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -49,7 +50,9 @@ func TestDeferredDeletionSurvivesReboot(t *testing.T) {
 				c.Node("n2").Cut(true)
 				time.Sleep(time.Minute) // simulated time
 				c.WriteData("n1", "newest")
-				requestDeletion := func() { c.Call("DELETE", "/v1/resource-definitions/data/resources/n1?wait=5s", nil) }
+				requestDeletion := func() {
+					c.Call("DELETE", "/v1/resource-definitions/data/resources/n1?wait=5s", nil)
+				}
 				if name != whileDown {
 					requestDeletion()
 					time.Sleep(time.Minute) // simulated time
@@ -61,7 +64,8 @@ func TestDeferredDeletionSurvivesReboot(t *testing.T) {
 				case whileDown:
 					requestDeletion()
 				case deactivated:
-					if status, body := c.Call("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=5s", nil); status < 400 || !strings.Contains(string(body), "deletion is waiting") {
+					if status, body := c.Call("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=5s",
+						nil); status < 400 || !strings.Contains(string(body), "deletion is waiting") {
 						t.Errorf("deactivating a replica with a deferred deletion returned %d %s", status, body)
 					}
 				}
@@ -96,7 +100,8 @@ func TestIsolatedWriterSurvivesDeletion(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.WithDisklessReplica(t, "n3")
 				defer c.Close()
-				c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
+				c.Must("PUT", "/v1/resource-definitions/data",
+					v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
 				time.Sleep(time.Minute) // simulated time
 				c.WriteData("n1", "old")
 				c.Network.Isolate("n1")
@@ -105,11 +110,13 @@ func TestIsolatedWriterSurvivesDeletion(t *testing.T) {
 				c.Node("n1").Stop()
 				c.Node("n1").Machine.PowerLoss(0)
 				time.Sleep(time.Minute) // simulated time
-				if _, body := c.Call(req.method, req.path, nil); req.method == "DELETE" && !strings.Contains(string(body), "may be the only one with the latest data") {
+				if _, body := c.Call(req.method, req.path, nil); req.method == "DELETE" &&
+					!strings.Contains(string(body), "may be the only one with the latest data") {
 					t.Errorf("the response does not say that the deletion is deferred: %s", body)
 				}
 				time.Sleep(5 * time.Minute) // simulated time
-				if _, body := c.Call("GET", "/v1/explain/resources/data", nil); !strings.Contains(string(body), "node lost") {
+				if _, body := c.Call("GET", "/v1/explain/resources/data", nil); !strings.Contains(string(body),
+					"node lost") {
 					t.Errorf("the explanation does not say what the deletion is waiting for: %s", body)
 				}
 				c.Node("n1").Start(c.Logger())

@@ -22,7 +22,8 @@ func TestUnmountAndDelete(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // simulated time
-		if status, body := c.Call("DELETE", "/v1/resource-definitions/data", nil); status < 400 || !strings.Contains(string(body), "open") {
+		if status, body := c.Call("DELETE", "/v1/resource-definitions/data", nil); status < 400 ||
+			!strings.Contains(string(body), "open") {
 			t.Fatalf("deleting a mounted volume returned %d %s", status, body)
 		}
 		if err := m.Release("/dev/drbd1000"); err != nil {

@@ -69,7 +69,8 @@ func TestDeactivateLastUpToDateReplicaWarns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newestDataOnOneNode(t)
 		defer c.Close()
-		expectEntry(t, c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=1s", nil), "is being deactivated", "'n3'")
+		expectEntry(t, c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate?wait=1s", nil),
+			"is being deactivated", "'n3'")
 	})
 }
 

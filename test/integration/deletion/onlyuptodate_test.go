@@ -55,11 +55,15 @@ func TestReplicaBlockingReattachCanBeDeleted(t *testing.T) {
 		for _, change := range []string{"deactivate", "activate"} {
 			c.Must("POST", "/v1/resource-definitions/data/resources/n1/"+change, nil)
 		}
-		c.Must("POST", "/v1/resource-definitions/data/resources/n2?wait=5s", v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
-		c.Must("POST", "/v1/resource-definitions/data/volume-definitions?wait=5s", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
-		c.Must("PUT", "/v1/resource-definitions/data/resources/n1?wait=5s", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
+		c.Must("POST", "/v1/resource-definitions/data/resources/n2?wait=5s",
+			v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
+		c.Must("POST", "/v1/resource-definitions/data/volume-definitions?wait=5s",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		c.Must("PUT", "/v1/resource-definitions/data/resources/n1?wait=5s",
+			v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		time.Sleep(time.Minute) // simulated time
-		if st, ok := c.World().ResourceStatus.Get("data", "n1"); !ok || !strings.Contains(st.Activity, "stays detached") {
+		if st, ok := c.World().ResourceStatus.Get("data", "n1"); !ok ||
+			!strings.Contains(st.Activity, "stays detached") {
 			t.Fatalf("the disk was reattached: %+v", st)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/data/resources/n2", nil)

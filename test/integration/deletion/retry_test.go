@@ -63,8 +63,11 @@ func TestDeleteRetrySucceedsAfterRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 1)
 		defer c.Close()
-		if status, body := c.Call("POST", "/v1/resource-groups/DfltRscGrp/spawn", map[string]any{"resource_definition_name": "data",
-			"volume_sizes": []int{65536}, "select_filter": map[string]any{"place_count": 1, "layer_stack": []string{"STORAGE"}}}); status != http.StatusCreated {
+		if status, body := c.Call("POST", "/v1/resource-groups/DfltRscGrp/spawn", map[string]any{
+			"resource_definition_name": "data",
+			"volume_sizes":             []int{65536},
+			"select_filter":            map[string]any{"place_count": 1, "layer_stack": []string{"STORAGE"}},
+		}); status != http.StatusCreated {
 			t.Fatalf("%d %s", status, body)
 		}
 		m := c.Node("n1").Machine
@@ -75,7 +78,8 @@ func TestDeleteRetrySucceedsAfterRepair(t *testing.T) {
 			t.Errorf("the deletion reported no error although files cannot be removed: %s", body)
 		}
 		m.SetFaults(nil)
-		if _, body := c.Call("DELETE", path, nil); strings.Contains(string(body), failed) || c.World().Definitions.Len() > 0 {
+		if _, body := c.Call("DELETE", path, nil); strings.Contains(string(body), failed) ||
+			c.World().Definitions.Len() > 0 {
 			t.Errorf("deletion after the repair returned %s", body)
 		}
 	})

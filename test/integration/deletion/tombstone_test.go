@@ -31,7 +31,9 @@ func clusterWithTombstone(t *testing.T) *clustertest.Cluster {
 	c.Node("n3").Cut(true)
 	time.Sleep(time.Minute)
 	c.Must("DELETE", "/v1/resource-definitions/data?wait=2s", nil)
-	clustertest.Await(t, "the replicas on the other nodes are deleted", func() bool { return slices.Equal(nodesOf(c, "data"), []string{"n3"}) })
+	clustertest.Await(t, "the replicas on the other nodes are deleted", func() bool {
+		return slices.Equal(nodesOf(c, "data"), []string{"n3"})
+	})
 	return c
 }
 
@@ -59,7 +61,8 @@ func TestTombstone(t *testing.T) {
 		c.Node("n3").Cut(false)
 		clustertest.Await(t, "the definition is deleted", func() bool { return c.World().Definitions.Len() == 0 })
 		n := c.Node("n3")
-		if files, err := n.Machine.Glob(t.Context(), "/var/lib/linstor.d/*.res"); err != nil || len(files)+len(n.DRBD.Running()) > 0 {
+		if files, err := n.Machine.Glob(t.Context(), "/var/lib/linstor.d/*.res"); err != nil ||
+			len(files)+len(n.DRBD.Running()) > 0 {
 			t.Errorf("left over on n3: %v, %v (%v)", files, n.DRBD.Running(), err)
 		}
 		if _, exists := n.Machine.File("/pool/data_00000.img"); exists {

@@ -82,9 +82,13 @@ func (v quorumCluster) expectQuorum(when string) {
 // offline at the time brings the record back.
 func TestDeletedDisklessReplicaHasNoVote(t *testing.T) {
 	for name, outage := range map[string]struct{ start, end func(v quorumCluster) }{
-		"all online":            {func(quorumCluster) {}, func(quorumCluster) {}},
-		"secondary powered off": {func(v quorumCluster) { v.powerOff(v.secondary) }, func(v quorumCluster) { v.powerOn(v.secondary) }},
-		"secondary isolated":    {func(v quorumCluster) { v.cut(v.secondary, true) }, func(v quorumCluster) { v.cut(v.secondary, false) }},
+		"all online": {func(quorumCluster) {}, func(quorumCluster) {}},
+		"secondary powered off": {func(v quorumCluster) {
+			v.powerOff(v.secondary)
+		}, func(v quorumCluster) { v.powerOn(v.secondary) }},
+		"secondary isolated": {func(v quorumCluster) {
+			v.cut(v.secondary, true)
+		}, func(v quorumCluster) { v.cut(v.secondary, false) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

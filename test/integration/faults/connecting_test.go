@@ -37,7 +37,10 @@ func TestSpawnWaitsForConnectingSatellites(t *testing.T) {
 		if cluster.Get[[]v1.Node](c, "/v1/nodes")[0].ConnectionStatus != "CONNECTED" {
 			t.Fatal("the satellites are not connecting")
 		}
-		c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 	})
 }
 
@@ -47,7 +50,9 @@ type leaseFailingStore struct {
 	unavailable *atomic.Bool
 }
 
-func (s leaseFailingStore) Lead(ctx context.Context, holder string, now time.Time, ttl time.Duration) (store.Lease, error) {
+func (s leaseFailingStore) Lead(
+	ctx context.Context, holder string, now time.Time, ttl time.Duration,
+) (store.Lease, error) {
 	if s.unavailable.Load() {
 		return store.Lease{}, errors.New("the database is unavailable")
 	}
@@ -80,6 +85,9 @@ func TestSpawnWaitsForSatellitesAfterLeaseExpiry(t *testing.T) {
 		for c.Controller().Engine().CanInstruct() != nil {
 			time.Sleep(10 * time.Millisecond) // simulated time
 		}
-		c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 	})
 }

@@ -27,7 +27,10 @@ func TestErrorReportsOfSatellites(t *testing.T) {
 			}
 			return hostio.Result{ExitCode: 1, Stderr: []byte("losetup: simulated kernel failure")}
 		})
-		c.Call("POST", "/v1/resource-groups/two/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{65536}})
+		c.Call("POST", "/v1/resource-groups/two/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{65536},
+		})
 		time.Sleep(10 * time.Minute) // simulated time
 		list := cluster.Get[[]v1.ErrorReport](c, "/v1/error-reports?node=n2")
 		if len(list) == 0 || len(list) > 10 {
@@ -49,7 +52,8 @@ func TestErrorReportsOfSatellites(t *testing.T) {
 		}
 		shown := cluster.Get[[]v1.ErrorReport](c, "/v1/error-reports/"+st.Problem.ErrorReportIDs[0])
 		found := len(shown) == 1 && shown[0].NodeName == "n2"
-		if !found || !strings.Contains(shown[0].Text, "simulated kernel failure") || !strings.Contains(shown[0].Text, "data") {
+		if !found || !strings.Contains(shown[0].Text, "simulated kernel failure") ||
+			!strings.Contains(shown[0].Text, "data") {
 			t.Errorf("%+v", shown)
 		}
 	})
@@ -70,11 +74,20 @@ func TestErrorReportsOfPools(t *testing.T) {
 		}
 		c.Must("PUT", "/v1/nodes/n1/reconnect", nil)
 		time.Sleep(time.Minute) // simulated time
-		for name, kind := range map[string]v1.ProviderKind{"thick": v1.ProviderKindZfs, "thin": v1.ProviderKindZfsThin} {
-			c.Must("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{StoragePoolName: name, ProviderKind: kind, Props: map[string]string{model.KeyPoolBacking: "tank"}})
+		for name, kind := range map[string]v1.ProviderKind{
+			"thick": v1.ProviderKindZfs,
+			"thin":  v1.ProviderKindZfsThin,
+		} {
+			c.Must("POST", "/v1/nodes/n1/storage-pools", v1.StoragePool{
+				StoragePoolName: name,
+				ProviderKind:    kind,
+				Props:           map[string]string{model.KeyPoolBacking: "tank"},
+			})
 		}
 		setZpoolOutput := func(out string) {
-			m.Register("zpool", func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{Stdout: []byte(out)} })
+			m.Register("zpool", func(*simhost.Machine, hostio.Cmd) hostio.Result {
+				return hostio.Result{Stdout: []byte(out)}
+			})
 			time.Sleep(30 * time.Minute)
 		}
 		reports := func() []v1.ErrorReport { return cluster.Get[[]v1.ErrorReport](c, "/v1/error-reports?node=n1") }

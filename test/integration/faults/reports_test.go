@@ -19,12 +19,18 @@ import (
 // TestReportIsNotLost covers a satellite that reports the removal of a volume only once. If the report cannot
 // be stored at that moment, the replica must be removed as soon as the database works again.
 func TestReportIsNotLost(t *testing.T) {
-	for _, fault := range []mem.Fault{{Err: store.ErrFull}, {Err: store.ErrUnknownOutcome}, {Err: store.ErrUnknownOutcome, Written: true},
+	for _, fault := range []mem.Fault{{Err: store.ErrFull}, {Err: store.ErrUnknownOutcome}, {
+		Err:     store.ErrUnknownOutcome,
+		Written: true,
+	},
 		{Err: errors.New("input/output error")}} {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.WithoutDRBD(t)
 			defer c.Close()
-			c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+			c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+				ResourceDefinitionName: "data",
+				VolumeSizes:            []int64{1 << 20},
+			})
 			c.Disk().Inject(mem.Fault{}, fault) // the request is stored; the report fails
 			c.Must("DELETE", "/v1/resource-definitions/data", nil)
 			time.Sleep(10 * time.Second)
@@ -41,7 +47,10 @@ func TestUnknownOutcomeReachesSatellites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithoutDRBD(t)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 		c.Disk().Inject(mem.Fault{Err: store.ErrUnknownOutcome, Written: true})
 		if status, _ := c.Call("DELETE", "/v1/resource-definitions/data", nil); status < 400 {
 			t.Errorf("an unknown outcome was acknowledged with %d", status)
@@ -68,7 +77,10 @@ func TestRestartedSatelliteIsNotReady(t *testing.T) {
 		c := clustertest.WithoutDRBD(t)
 		defer c.Close()
 		c.Host = func(_ *cluster.Node, h hostio.Host) hostio.Host { return slowHost{h} }
-		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 		node := ""
 		for r := range c.World().Resources.All {
 			node = r.Node

@@ -39,7 +39,8 @@ func TestFailedDisk(t *testing.T) {
 				t.Errorf("the satellite keeps trying to attach the failed disk: %s", cmd)
 			}
 		}
-		c.Must("PUT", "/v1/resource-definitions/data/resources/n2", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
+		c.Must("PUT", "/v1/resource-definitions/data/resources/n2",
+			v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 	})
 }

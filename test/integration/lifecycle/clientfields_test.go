@@ -20,11 +20,13 @@ func TestDerivedFieldsForClients(t *testing.T) {
 		defer c.Close()
 		c.Spawn("two", "data")
 
-		c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"pool"}}})
+		c.Must("PUT", "/v1/resource-groups/two",
+			v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"pool"}}})
 		if f := cluster.Get[v1.ResourceGroup](c, "/v1/resource-groups/two").SelectFilter; f.StoragePool != "pool" {
 			t.Errorf("storage_pool is not set to the filter's only pool: %+v", f)
 		}
-		c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"pool", "more"}}})
+		c.Must("PUT", "/v1/resource-groups/two",
+			v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{"pool", "more"}}})
 		if f := cluster.Get[v1.ResourceGroup](c, "/v1/resource-groups/two").SelectFilter; f.StoragePool != "" {
 			t.Errorf("storage_pool is set although the filter has two pools: %+v", f)
 		}
@@ -43,11 +45,13 @@ func TestDerivedFieldsForClients(t *testing.T) {
 		replicas := 0
 		for _, r := range cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources") {
 			if r.Props[model.KeyPool] != r.Volumes[0].StoragePoolName {
-				t.Errorf("%s on %s: properties %v do not match pool %s", r.Name, r.NodeName, r.Props, r.Volumes[0].StoragePoolName)
+				t.Errorf("%s on %s: properties %v do not match pool %s",
+					r.Name, r.NodeName, r.Props, r.Volumes[0].StoragePoolName)
 			}
 			replicas++
 		}
-		if found := cluster.Get[[]v1.Resource](c, "/v1/view/resources?props=StorPoolName=DfltDisklessStorPool"); replicas != 3 || len(found) != 1 {
+		if found := cluster.Get[[]v1.Resource](c,
+			"/v1/view/resources?props=StorPoolName=DfltDisklessStorPool"); replicas != 3 || len(found) != 1 {
 			t.Errorf("got %d replicas; diskless replicas: %+v", replicas, found)
 		}
 
@@ -70,7 +74,8 @@ func TestNodeConnectionOfNamedPair(t *testing.T) {
 		if got := cluster.Get[[]v1.NodeConnection](c, pair); len(got) != 1 || len(got[0].Props) != 0 {
 			t.Errorf("without properties: %+v", got)
 		}
-		c.Must("PUT", "/v1/node-connections/n1/n2", v1.NodeConnectionModify{OverrideProps: map[string]string{"Aux/x": "y"}})
+		c.Must("PUT", "/v1/node-connections/n1/n2",
+			v1.NodeConnectionModify{OverrideProps: map[string]string{"Aux/x": "y"}})
 		if got := cluster.Get[[]v1.NodeConnection](c, pair); len(got) != 1 || got[0].Props["Aux/x"] != "y" {
 			t.Errorf("with properties: %+v", got)
 		}

@@ -18,7 +18,10 @@ func TestSpawnResizeDelete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithoutDRBD(t)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 		rows := cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources")
 		if len(rows) != 2 {
 			t.Fatalf("spawned %d replicas, want 2: %+v", len(rows), rows)
@@ -101,7 +104,8 @@ func TestJournal(t *testing.T) {
 			if e.Revision != int64(rev) {
 				continue
 			}
-			if len(e.Changes) == 1 && e.Changes[0] == "modify key-value-store NOTES" && strings.HasPrefix(e.Actors[0], "rest ") {
+			if len(e.Changes) == 1 && e.Changes[0] == "modify key-value-store NOTES" &&
+				strings.HasPrefix(e.Actors[0], "rest ") {
 				return
 			}
 			t.Fatalf("revision %d is recorded as %+v", rev, e)

@@ -12,8 +12,10 @@ import (
 // is stored, whichever levels they are set on, and that the error names both levels.
 func TestExclusiveNetOptions(t *testing.T) {
 	const net = "DrbdOptions/Net/"
-	controller, group, definition := [2]string{"POST", "/v1/controller/properties"}, [2]string{"PUT", "/v1/resource-groups/two"}, [2]string{"PUT", "/v1/resource-definitions/data"}
-	nodes, replicas := [2]string{"PUT", "/v1/node-connections/n1/n2"}, [2]string{"PUT", "/v1/resource-definitions/data/resource-connections/n1/n2"}
+	controller, group, definition := [2]string{"POST", "/v1/controller/properties"}, [2]string{"PUT",
+		"/v1/resource-groups/two"}, [2]string{"PUT", "/v1/resource-definitions/data"}
+	nodes, replicas := [2]string{"PUT", "/v1/node-connections/n1/n2"}, [2]string{"PUT",
+		"/v1/resource-definitions/data/resource-connections/n1/n2"}
 	type setting struct {
 		endpoint   [2]string
 		key, value string
@@ -25,13 +27,20 @@ func TestExclusiveNetOptions(t *testing.T) {
 		first, second setting
 		wantErr       []string
 	}{
-		"group, then definition": {setting{group, "protocol", "A"}, setting{definition, "allow-two-primaries", "yes"}, []string{"resource group 'two'", "resource definition 'data'"}},
-		"definition, then group": {setting{definition, "allow-two-primaries", "yes"}, setting{group, "protocol", "B"}, []string{"resource group 'two'", "resource definition 'data'"}},
-		"controller":             {setting{group, "fencing", "resource-and-stonith"}, setting{controller, "protocol", "A"}, []string{"resource group 'two'", "the controller"}},
-		"default protocol":       {setting{definition, "max-buffers", "8000"}, setting{definition, "on-congestion", "pull-ahead"}, []string{"protocol C", "default"}},
-		"node connection":        {setting{group, "allow-two-primaries", "yes"}, setting{nodes, "protocol", "A"}, []string{"resource group 'two'", "node connection"}},
-		"resource connection":    {setting{definition, "allow-two-primaries", "yes"}, setting{replicas, "protocol", "A"}, []string{"resource definition 'data'", "resource connection"}},
-		"both on the same level": {setting{controller, "protocol", "B"}, setting{controller, "allow-two-primaries", "yes"}, []string{"the controller"}},
+		"group, then definition": {setting{group, "protocol", "A"}, setting{definition, "allow-two-primaries", "yes"},
+			[]string{"resource group 'two'", "resource definition 'data'"}},
+		"definition, then group": {setting{definition, "allow-two-primaries", "yes"}, setting{group, "protocol", "B"},
+			[]string{"resource group 'two'", "resource definition 'data'"}},
+		"controller": {setting{group, "fencing", "resource-and-stonith"},
+			setting{controller, "protocol", "A"}, []string{"resource group 'two'", "the controller"}},
+		"default protocol": {setting{definition, "max-buffers", "8000"},
+			setting{definition, "on-congestion", "pull-ahead"}, []string{"protocol C", "default"}},
+		"node connection": {setting{group, "allow-two-primaries", "yes"}, setting{nodes, "protocol", "A"},
+			[]string{"resource group 'two'", "node connection"}},
+		"resource connection": {setting{definition, "allow-two-primaries", "yes"},
+			setting{replicas, "protocol", "A"}, []string{"resource definition 'data'", "resource connection"}},
+		"both on the same level": {setting{controller, "protocol", "B"},
+			setting{controller, "allow-two-primaries", "yes"}, []string{"the controller"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -41,8 +50,9 @@ func TestExclusiveNetOptions(t *testing.T) {
 				cl.Must(c.first.endpoint[0], c.first.endpoint[1], body(c.first))
 				cl.ExpectRejected(c.second.endpoint[0], c.second.endpoint[1], body(c.second), c.wantErr...)
 				// A compatible combination is accepted if it is set in a single request.
-				cl.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
-					net + "protocol": "C", net + "allow-two-primaries": "yes", net + "on-congestion": "block"}})
+				cl.Must("PUT", "/v1/resource-definitions/data",
+					v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+						net + "protocol": "C", net + "allow-two-primaries": "yes", net + "on-congestion": "block"}})
 			})
 		})
 	}

@@ -33,8 +33,10 @@ var optionEndpoints = map[prop.Class][2]string{
 }
 
 // optionValues holds test values for the options that accept free text.
-var optionValues = map[string]string{"on-congestion": "block", "tls-certificate": "1", "tls-keyring": "2", "tls-privkey": "3", "cpu-mask": "f", "verify-alg": "md5", "csums-alg": "md5", "data-integrity-alg": "md5",
-	"cram-hmac-alg": "sha256", "transport": "tcp", "shared-secret": "c29tZXRoaW5n", "bitmap": "yes", "quorum": "majority",
+var optionValues = map[string]string{"on-congestion": "block", "tls-certificate": "1", "tls-keyring": "2",
+	"tls-privkey": "3", "cpu-mask": "f", "verify-alg": "md5", "csums-alg": "md5", "data-integrity-alg": "md5",
+	"cram-hmac-alg": "sha256", "transport": "tcp", "shared-secret": "c29tZXRoaW5n", "bitmap": "yes",
+	"quorum":                    "majority",
 	"quorum-minimum-redundancy": "majority", "block-size": "4096", "auto-promote": "yes"}
 
 // optionsOf returns a test value for every DRBD option that a class of object accepts.
@@ -46,7 +48,7 @@ func optionsOf(class prop.Class) map[string]string {
 		if !isDRBDOption || strings.HasPrefix(parts[1], "Proxy") || p.ReadOnly != "" {
 			continue
 		}
-		if parts[2] == "resync-after" || class == prop.Node && parts[2] == "quorum" {
+		if parts[2] == "resync-after" || (class == prop.Node && parts[2] == "quorum") {
 			continue // resync-after names another volume; quorum is set for all nodes at once
 		}
 		value, preset := optionValues[parts[2]]
@@ -104,7 +106,10 @@ func setOptions(t *testing.T, class prop.Class, values map[string]string) string
 	c := clustertest.WithDRBD(t, 2)
 	defer c.Close()
 	count := v1.FlexInt(2)
-	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "opts", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count}})
+	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+		Name:         "opts",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count},
+	})
 	c.Must("POST", "/v1/resource-groups/opts/volume-groups", v1.VolumeGroup{})
 	c.Spawn("opts", "data")
 	c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
@@ -117,7 +122,9 @@ func setOptions(t *testing.T, class prop.Class, values map[string]string) string
 	for key, value := range values {
 		name := key[strings.LastIndexByte(key, '/')+1:]
 		written := strings.Contains(text, " "+name+" "+value+";") || strings.Contains(text, " "+name+" \""+value+"\";")
-		warned := slices.ContainsFunc(st.DRBD.Warnings, func(w string) bool { return strings.Contains(w, " "+name+" ") })
+		warned := slices.ContainsFunc(st.DRBD.Warnings, func(w string) bool {
+			return strings.Contains(w, " "+name+" ")
+		})
 		if written == warned {
 			t.Errorf("%s = %s: in the file %v, warned %v", key, value, written, warned)
 		}

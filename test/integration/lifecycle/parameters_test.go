@@ -26,10 +26,19 @@ func TestIgnoredParametersAreReported(t *testing.T) {
 		}{
 			{"/v1/resource-definitions/aa/clone",
 				v1.ResourceDefinitionCloneRequest{Name: "cc", ResourceGroup: "fast"}, otherPool},
-			{clustertest.BackupsPath + "/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "dd", NodeName: "n3",
-				DstRscGrp: "fast"}, otherPool},
-			{clustertest.BackupsPath + "/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "bb", NodeName: "n3",
-				DstRscGrp: "fast", DownloadOnly: true}, "'dst_rsc_grp' has no effect"},
+			{clustertest.BackupsPath + "/restore", v1.BackupRestore{
+				LastBackup:    b.ID,
+				TargetRscName: "dd",
+				NodeName:      "n3",
+				DstRscGrp:     "fast",
+			}, otherPool},
+			{clustertest.BackupsPath + "/restore", v1.BackupRestore{
+				LastBackup:    b.ID,
+				TargetRscName: "bb",
+				NodeName:      "n3",
+				DstRscGrp:     "fast",
+				DownloadOnly:  true,
+			}, "'dst_rsc_grp' has no effect"},
 			{clustertest.BackupsPath + "/restore?dry_run=true",
 				v1.BackupRestore{LastBackup: b.ID, TargetRscName: "ee", NodeName: "n3", ForceMvRscGrp: true},
 				"'force_mv_rsc_grp' has no effect"},

@@ -26,19 +26,34 @@ func TestEBSInitiatorPool(t *testing.T) {
 		c.StartController()
 		c.Register("n1")
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-		pool := v1.StoragePool{StoragePoolName: "cloud", ProviderKind: v1.ProviderKindEbsInit, Props: map[string]string{"StorDriver/EBS/Remote": "aws"}}
-		if status, text := c.Call("POST", "/v1/nodes/n1/storage-pools", pool); status < 400 || !strings.Contains(string(text), "aws") {
+		pool := v1.StoragePool{
+			StoragePoolName: "cloud",
+			ProviderKind:    v1.ProviderKindEbsInit,
+			Props:           map[string]string{"StorDriver/EBS/Remote": "aws"},
+		}
+		if status, text := c.Call("POST", "/v1/nodes/n1/storage-pools", pool); status < 400 ||
+			!strings.Contains(string(text), "aws") {
 			t.Errorf("creating a pool without its remote returned %d %s", status, text)
 		}
-		c.Must("POST", "/v1/remotes/ebs", v1.EbsRemote{RemoteName: "aws", AvailabilityZone: "eu-central-1a", AccessKey: "AKIA", SecretKey: "topsecret"})
+		c.Must("POST", "/v1/remotes/ebs", v1.EbsRemote{
+			RemoteName:       "aws",
+			AvailabilityZone: "eu-central-1a",
+			AccessKey:        "AKIA",
+			SecretKey:        "topsecret",
+		})
 		c.Must("POST", "/v1/nodes/n1/storage-pools", pool)
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}})
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}})
 		size := int64(3 << 20)
-		c.Must("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: size}})
-		c.Must("POST", "/v1/resource-definitions/data/resources/n1", v1.ResourceCreate{LayerList: []v1.LayerType{v1.LayerTypeStorage},
-			Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "cloud"}}})
+		c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: size}})
+		c.Must("POST", "/v1/resource-definitions/data/resources/n1", v1.ResourceCreate{
+			LayerList: []v1.LayerType{v1.LayerTypeStorage},
+			Resource:  &v1.Resource{Props: map[string]string{"StorPoolName": "cloud"}},
+		})
 		got := cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources")[0]
-		if len(got.Volumes) != 1 || !strings.HasPrefix(got.Volumes[0].DevicePath, "/dev/nvme") || n.Machine.DeviceSize(got.Volumes[0].DevicePath) != 3<<30 {
+		if len(got.Volumes) != 1 || !strings.HasPrefix(got.Volumes[0].DevicePath, "/dev/nvme") ||
+			n.Machine.DeviceSize(got.Volumes[0].DevicePath) != 3<<30 {
 			t.Errorf("resource = %+v", got)
 		}
 		if status, _ := c.Call("DELETE", "/v1/remotes?remote_name=aws", nil); status < 400 {
@@ -76,7 +91,10 @@ func (z *fakeEBS) command(node string, c hostio.Cmd) hostio.Result {
 		if z.attached == node {
 			location = `"path":"/dev/nvme1n1"`
 		}
-		return hostio.Result{Stdout: fmt.Appendf(nil, `[{"id":"vol-1","name":"data_00000","gib":1,"uuid":%q,"borrowed":%v,%s}]`, z.uuid, node != "zone", location)}
+		return hostio.Result{
+			Stdout: fmt.Appendf(nil, `[{"id":"vol-1","name":"data_00000","gib":1,"uuid":%q,"borrowed":%v,%s}]`,
+				z.uuid, node != "zone", location),
+		}
 	case "create":
 		z.uuid = c.Argv[slices.Index(c.Argv, "--uuid")+1]
 	case "attach":
@@ -97,15 +115,25 @@ func TestEBSTarget(t *testing.T) {
 		c, z := clustertest.New(t), &fakeEBS{}
 		defer c.Close()
 		for _, name := range []string{"zone", "n1", "n2"} {
-			c.AddNode(name, 1<<20).Machine.Register("holdfast-satellite", func(_ *simhost.Machine, cmd hostio.Cmd) hostio.Result { return z.command(name, cmd) })
+			c.AddNode(name, 1<<20).Machine.Register("holdfast-satellite",
+				func(_ *simhost.Machine, cmd hostio.Cmd) hostio.Result { return z.command(name, cmd) })
 		}
 		c.StartController()
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-		c.Must("POST", "/v1/remotes/ebs", v1.EbsRemote{RemoteName: "aws", AvailabilityZone: "eu-central-1a", AccessKey: "AKIA", SecretKey: "topsecret"})
+		c.Must("POST", "/v1/remotes/ebs", v1.EbsRemote{
+			RemoteName:       "aws",
+			AvailabilityZone: "eu-central-1a",
+			AccessKey:        "AKIA",
+			SecretKey:        "topsecret",
+		})
 		c.Must("POST", "/v1/nodes/ebs", v1.NodeCreateEbs{Name: "zone", EbsRemoteName: "aws"})
 		for _, name := range []string{"n1", "n2"} {
 			c.Register(name)
-			c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{StoragePoolName: "cloud", ProviderKind: v1.ProviderKindEbsInit, Props: map[string]string{"StorDriver/EBS/Remote": "aws"}})
+			c.Must("POST", "/v1/nodes/"+name+"/storage-pools", v1.StoragePool{
+				StoragePoolName: "cloud",
+				ProviderKind:    v1.ProviderKindEbsInit,
+				Props:           map[string]string{"StorDriver/EBS/Remote": "aws"},
+			})
 		}
 		defineData(c)
 		initiator := v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"EBS_INITIATOR"}}}
@@ -117,7 +145,8 @@ func TestEBSTarget(t *testing.T) {
 		c.Must("POST", dataReplicas+"n2", initiator)
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
 		synctest.Wait()
-		if got, want := strings.Join(z.changes, ", "), "zone create, n1 attach, n1 detach, n2 attach, n2 detach, zone delete"; got != want {
+		if got, want := strings.Join(z.changes, ", "), "zone create, n1 attach, n1 detach, n2 attach, n2 detach, "+
+			"zone delete"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	})

@@ -16,7 +16,8 @@ import (
 // TestCreateGrantIsRevoked checks, for every layer stack, that the grant to create a volume is revoked once
 // the volume has been observed. Otherwise an empty volume could silently replace a lost volume.
 func TestCreateGrantIsRevoked(t *testing.T) {
-	for i, stack := range [][]string{{"storage"}, {"cache", "storage"}, {"writecache", "storage"}, {"bcache", "storage"}, {"luks", "storage"},
+	for i, stack := range [][]string{{"storage"}, {"cache", "storage"}, {"writecache", "storage"},
+		{"bcache", "storage"}, {"luks", "storage"},
 		{"drbd", "storage"}, {"drbd", "luks", "storage"}, {"drbd", "writecache", "storage"}} {
 		t.Run(fmt.Sprint(stack), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -32,9 +33,21 @@ func TestCreateGrantIsRevoked(t *testing.T) {
 				time.Sleep(time.Minute) // simulated time
 				c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
 				name, two := fmt.Sprintf("data%d", i), v1.FlexInt(2)
-				c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "stack", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two, LayerStack: stack},
-					Props: map[string]string{"Writecache/PoolName": "pool", "Writecache/Size": "20%", "Cache/CachePool": "pool", "Cache/MetaPool": "pool", "BCache/PoolName": "pool"}})
-				c.Must("POST", "/v1/resource-groups/stack/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: name, VolumeSizes: []int64{64 << 10}})
+				c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+					Name:         "stack",
+					SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two, LayerStack: stack},
+					Props: map[string]string{
+						"Writecache/PoolName": "pool",
+						"Writecache/Size":     "20%",
+						"Cache/CachePool":     "pool",
+						"Cache/MetaPool":      "pool",
+						"BCache/PoolName":     "pool",
+					},
+				})
+				c.Must("POST", "/v1/resource-groups/stack/spawn", v1.ResourceGroupSpawn{
+					ResourceDefinitionName: name,
+					VolumeSizes:            []int64{64 << 10},
+				})
 				time.Sleep(time.Minute) // simulated time
 				for r := range c.World().Resources.Under(name) {
 					for _, v := range desired.Resource(c.World(), r).Volumes {

@@ -36,7 +36,10 @@ func TestLVMThinCommands(t *testing.T) {
 			PlaceCount: &one, LayerStack: []string{"storage"}, StoragePoolList: []string{"thin"}}})
 		synctest.Wait() // until the scan of the new pool has finished
 		m.ForgetCommands()
-		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 		mutating, all := len(m.Changes()), m.Commands()
 		if readOnly := len(all) - mutating; mutating != 1 || readOnly > 2 {
 			t.Errorf("one volume took %d mutating and %d read-only commands:\n%v", mutating, readOnly, all)
@@ -50,7 +53,10 @@ func TestVanishedVolume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithoutDRBD(t)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups/grp/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{1 << 20},
+		})
 		node := cluster.Get[[]v1.Resource](c, "/v1/resource-definitions/data/resources")[0].NodeName
 		n := c.Node(node)
 		n.Stop()

@@ -27,11 +27,17 @@ func TestEncryptedVolume(t *testing.T) {
 		defer c.Close()
 		c.Register("n1")
 		const path = "/v1/encryption/passphrase"
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web",
-			LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeLuks}, {Type: v1.LayerTypeStorage}}}})
-		c.Must("POST", "/v1/resource-definitions/web/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
-		add := []v1.ResourceCreate{{Resource: &v1.Resource{NodeName: "n1", Props: map[string]string{"StorPoolName": "pool"}}}}
-		if status, body := c.Call("POST", "/v1/resource-definitions/web/resources", add); status < 400 || !strings.Contains(string(body), "create-passphrase") {
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web",
+				LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeLuks}, {Type: v1.LayerTypeStorage}}}})
+		c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
+		add := []v1.ResourceCreate{{Resource: &v1.Resource{
+			NodeName: "n1",
+			Props:    map[string]string{"StorPoolName": "pool"},
+		}}}
+		if status, body := c.Call("POST", "/v1/resource-definitions/web/resources", add); status < 400 ||
+			!strings.Contains(string(body), "create-passphrase") {
 			t.Errorf("without a master passphrase: %d %s", status, body)
 		}
 		c.Must("POST", path, v1.PassPhraseCreate{NewPassphrase: "hush"})
@@ -62,7 +68,8 @@ func TestEncryptedVolume(t *testing.T) {
 			t.Errorf("data after a reboot: %q", got)
 		}
 
-		c.Must("PUT", "/v1/resource-definitions/web/volume-definitions/0/encryption-passphrase", v1.VolumeDefinitionModifyPassphrase{NewPassphrase: "hush-own"})
+		c.Must("PUT", "/v1/resource-definitions/web/volume-definitions/0/encryption-passphrase",
+			v1.VolumeDefinitionModifyPassphrase{NewPassphrase: "hush-own"})
 		for range 100 {
 			time.Sleep(100 * time.Millisecond) // simulated time
 			if r, _ := c.World().Resources.Get("web", "n1"); r.Volumes[0].FormerKey == "" {

@@ -17,10 +17,20 @@ import (
 // cachedStacks returns the layer stacks that have a cache above NVMe, each with the properties it requires.
 func cachedStacks() map[string]map[string]string {
 	return map[string]map[string]string{
-		"WRITECACHE,NVME,STORAGE":            {"Writecache/PoolName": "pool", "Writecache/Size": "20%"},
-		"CACHE,NVME,STORAGE":                 {"Cache/CachePool": "pool", "Cache/OpMode": "writeback"},
-		"WRITECACHE,CACHE,NVME,STORAGE":      {"Writecache/PoolName": "pool", "Writecache/Size": "20%", "Cache/CachePool": "pool", "Cache/OpMode": "writeback"},
-		"WRITECACHE,NVME,CACHE,LUKS,STORAGE": {"Writecache/PoolName": "pool", "Writecache/Size": "20%", "Cache/CachePool": "pool", "Cache/OpMode": "writeback"},
+		"WRITECACHE,NVME,STORAGE": {"Writecache/PoolName": "pool", "Writecache/Size": "20%"},
+		"CACHE,NVME,STORAGE":      {"Cache/CachePool": "pool", "Cache/OpMode": "writeback"},
+		"WRITECACHE,CACHE,NVME,STORAGE": {
+			"Writecache/PoolName": "pool",
+			"Writecache/Size":     "20%",
+			"Cache/CachePool":     "pool",
+			"Cache/OpMode":        "writeback",
+		},
+		"WRITECACHE,NVME,CACHE,LUKS,STORAGE": {
+			"Writecache/PoolName": "pool",
+			"Writecache/Size":     "20%",
+			"Cache/CachePool":     "pool",
+			"Cache/OpMode":        "writeback",
+		},
 	}
 }
 
@@ -42,9 +52,19 @@ func forEachCachedStack(t *testing.T, test func(t *testing.T, c nvmeCluster)) {
 				for l := range strings.SplitSeq(stack, ",") {
 					layers = append(layers, v1.ResourceDefinitionLayer{Type: v1.LayerType(l)})
 				}
-				c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "vol", LayerData: layers, Props: props}})
-				c.Must("POST", "/v1/resource-definitions/vol/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
-				c.Must("POST", "/v1/resource-definitions/vol/resources", []v1.ResourceCreate{{Resource: &v1.Resource{NodeName: "n1", Props: map[string]string{"StorPoolName": "pool"}}}})
+				c.Must("POST", "/v1/resource-definitions",
+					v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{
+						Name:      "vol",
+						LayerData: layers,
+						Props:     props,
+					}})
+				c.Must("POST", "/v1/resource-definitions/vol/volume-definitions",
+					v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
+				c.Must("POST", "/v1/resource-definitions/vol/resources",
+					[]v1.ResourceCreate{{Resource: &v1.Resource{
+						NodeName: "n1",
+						Props:    map[string]string{"StorPoolName": "pool"},
+					}}})
 				c.settle()
 				c.addInitiator("n2")
 				test(t, c)
@@ -70,7 +90,8 @@ func newNVMeCluster(t *testing.T) *clustertest.Cluster {
 	}
 	time.Sleep(time.Minute) // simulated time
 	c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
-	c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{"NVMe/TRType": "tcp"}})
+	c.Must("POST", "/v1/controller/properties",
+		v1.ControllerPropsModify{OverrideProps: map[string]string{"NVMe/TRType": "tcp"}})
 	return c
 }
 
@@ -89,7 +110,8 @@ func (c nvmeCluster) addInitiator(node string) {
 	c.t.Helper()
 	c.Must("POST", "/v1/resource-definitions/vol/resources", initiatorOn(node))
 	c.settle()
-	if st := c.status(node); st.Progress != model.ProgressReady || !strings.Contains(c.device(node), "cache_vol_00000") {
+	if st := c.status(node); st.Progress != model.ProgressReady ||
+		!strings.Contains(c.device(node), "cache_vol_00000") {
 		c.t.Fatalf("the initiator on %s: %+v, %v", node, st, st.Problem)
 	}
 }
@@ -181,11 +203,13 @@ func TestRemoteCache(t *testing.T) {
 			{"DELETE", "/v1/nodes/n2/storage-pools/pool", "in use"},
 			{"DELETE", "/v1/resource-definitions/vol/resources/n1", "n2"},
 		} {
-			if status, body := c.Call(call.method, call.path, nil); status < 400 || !strings.Contains(string(body), call.want) {
+			if status, body := c.Call(call.method, call.path, nil); status < 400 ||
+				!strings.Contains(string(body), call.want) {
 				t.Errorf("%s %s: %d %s", call.method, call.path, status, body)
 			}
 		}
-		if status, body := c.Call("POST", "/v1/resource-definitions/vol/resources", initiatorOn("n3")); status < 400 || !strings.Contains(string(body), "n2") {
+		if status, body := c.Call("POST", "/v1/resource-definitions/vol/resources", initiatorOn("n3")); status < 400 ||
+			!strings.Contains(string(body), "n2") {
 			t.Errorf("creating a second initiator returned %d %s", status, body)
 		}
 		c.remove("n2")
@@ -324,12 +348,15 @@ func TestRemoteCacheDeletionCanceledAfterCrash(t *testing.T) {
 func TestRemoteCacheVolumes(t *testing.T) {
 	forEachCachedStack(t, func(t *testing.T, c nvmeCluster) {
 		c.write("n2", "precious")
-		c.Must("POST", "/v1/resource-definitions/vol/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
+		c.Must("POST", "/v1/resource-definitions/vol/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
 		c.settle()
-		if st := c.status("n2"); st.Progress != model.ProgressReady || len(st.Volumes) != 2 || !strings.Contains(st.Volumes[1].DevicePath, "cache_vol_00001") {
+		if st := c.status("n2"); st.Progress != model.ProgressReady || len(st.Volumes) != 2 ||
+			!strings.Contains(st.Volumes[1].DevicePath, "cache_vol_00001") {
 			t.Fatalf("with a second volume: %+v, %v", st, st.Problem)
 		}
-		if err := c.Node("n2").Machine.SetMark(c.status("n2").Volumes[1].DevicePath, simhost.MarkData, "disposable"); err != nil {
+		if err := c.Node("n2").Machine.SetMark(c.status("n2").Volumes[1].DevicePath, simhost.MarkData,
+			"disposable"); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("DELETE", "/v1/resource-definitions/vol/volume-definitions/1", nil)

@@ -24,9 +24,15 @@ func TestOverwrittenCache(t *testing.T) {
 		n.Start(slog.New(slog.DiscardHandler))
 		time.Sleep(time.Minute) // simulated time
 		one := v1.FlexInt(1)
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "stack", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one, LayerStack: []string{"cache", "storage"}},
-			Props: map[string]string{"Cache/CachePool": "pool", "Cache/MetaPool": "pool"}})
-		c.Must("POST", "/v1/resource-groups/stack/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "data", VolumeSizes: []int64{64 << 10}})
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         "stack",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one, LayerStack: []string{"cache", "storage"}},
+			Props:        map[string]string{"Cache/CachePool": "pool", "Cache/MetaPool": "pool"},
+		})
+		c.Must("POST", "/v1/resource-groups/stack/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "data",
+			VolumeSizes:            []int64{64 << 10},
+		})
 		time.Sleep(time.Minute) // simulated time
 		var meta string
 		for _, cmd := range n.Machine.Commands() {
@@ -51,7 +57,8 @@ func TestOverwrittenCache(t *testing.T) {
 			t.Errorf("the lost metadata was not detected: %+v", st)
 		}
 		for _, cmd := range n.Machine.Commands() {
-			if line := strings.Join(cmd.Argv, " "); strings.Contains(line, "of=/dev") || strings.HasPrefix(line, "dmsetup create") {
+			if line := strings.Join(cmd.Argv, " "); strings.Contains(line, "of=/dev") ||
+				strings.HasPrefix(line, "dmsetup create") {
 				t.Errorf("the cache was cleared or started: %s", line)
 			}
 		}

@@ -28,14 +28,17 @@ func countCommands(n *cluster.Node, text string) (count int) {
 // expectError sends a request that must fail with an error that contains want.
 func expectError(t *testing.T, c *clustertest.Cluster, method, path string, body any, want string) {
 	t.Helper()
-	if status, text := c.Call(method, path, body); status < http.StatusBadRequest || !strings.Contains(string(text), want) {
+	if status, text := c.Call(method, path, body); status < http.StatusBadRequest ||
+		!strings.Contains(string(text), want) {
 		t.Errorf("%s %s returned %d, want an error that contains %q: %s", method, path, status, want, text)
 	}
 }
 
 func defineData(c *clustertest.Cluster) {
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}})
-	c.Must("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 8 << 10}})
+	c.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "data"}})
+	c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 8 << 10}})
 }
 
 const dataReplicas = "/v1/resource-definitions/data/resources/"
@@ -45,12 +48,18 @@ const dataReplicas = "/v1/resource-definitions/data/resources/"
 func sharedCluster(t *testing.T) *clustertest.Cluster {
 	c, groups := clustertest.New(t), map[string]*simhost.LVM{}
 	c.StartController()
-	pool := v1.StoragePool{StoragePoolName: "san", ProviderKind: v1.ProviderKindLvm, SharedSpace: "array", Props: map[string]string{model.KeyPoolBacking: "san"}}
+	pool := v1.StoragePool{
+		StoragePoolName: "san",
+		ProviderKind:    v1.ProviderKindLvm,
+		SharedSpace:     "array",
+		Props:           map[string]string{model.KeyPoolBacking: "san"},
+	}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		m := c.AddNode(name, 1<<20).Machine
 		groups[name] = simhost.NewLVM(m)
 		m.AddDisk("/dev/vdb", "lun", 1<<30)
-		if _, err := hostio.RunChecked(t.Context(), m, hostio.Command("vgcreate", "--config", `devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
+		if _, err := hostio.RunChecked(t.Context(), m, hostio.Command("vgcreate", "--config",
+			`devices { filter=["r|^/dev/drbd.*|"] }`, "--shared", "san", "/dev/vdb")); err != nil {
 			t.Fatal(err)
 		}
 		c.Register(name)
@@ -61,11 +70,15 @@ func sharedCluster(t *testing.T) *clustertest.Cluster {
 		c.Must("POST", "/v1/nodes/"+name+"/storage-pools", pool)
 	}
 	defineData(c)
-	in := v1.ResourceCreate{LayerList: []v1.LayerType{v1.LayerTypeStorage}, Resource: &v1.Resource{Props: map[string]string{model.KeyPool: "san"}}}
+	in := v1.ResourceCreate{
+		LayerList: []v1.LayerType{v1.LayerTypeStorage},
+		Resource:  &v1.Resource{Props: map[string]string{model.KeyPool: "san"}},
+	}
 	c.Must("POST", dataReplicas+"n1", in)
 	owner, _ := c.World().Resources.Get("data", "n1")
 	for _, name := range []string{"n2", "n3"} {
-		if err := groups[name].PlantLV("san", "", "data_00000", 8<<20, "holdfast.uuid."+owner.Volumes[0].UUID); err != nil {
+		if err := groups[name].PlantLV("san", "", "data_00000", 8<<20,
+			"holdfast.uuid."+owner.Volumes[0].UUID); err != nil {
 			t.Fatal(err)
 		}
 		c.Must("POST", dataReplicas+name, in)
@@ -83,8 +96,10 @@ func TestSharedPool(t *testing.T) {
 			t.Helper()
 			for _, name := range nodes {
 				n := c.Node(name)
-				if active := n.Machine.DeviceSize("/dev/san/data_00000") > 0; active != (name == want) || countCommands(n, "lvremove") > 0 {
-					t.Fatalf("want the volume active only on %s; on %s, active = %v or lvremove was run", want, name, active)
+				if active := n.Machine.DeviceSize("/dev/san/data_00000") > 0; active != (name == want) ||
+					countCommands(n, "lvremove") > 0 {
+					t.Fatalf("want the volume active only on %s; on %s, active = %v or lvremove was run",
+						want, name, active)
 				}
 			}
 		}
@@ -101,7 +116,8 @@ func TestSharedPool(t *testing.T) {
 		c.Must("POST", dataReplicas+"n1/activate", nil)
 		expectActiveOn("n1", "n1", "n2")
 		c.Must("DELETE", "/v1/resource-definitions/data", nil)
-		if countCommands(c.Node("n1"), "lvremove") != 1 || countCommands(c.Node("n1"), "lvcreate") != 1 || c.World().Definitions.Len() > 0 {
+		if countCommands(c.Node("n1"), "lvremove") != 1 || countCommands(c.Node("n1"), "lvcreate") != 1 ||
+			c.World().Definitions.Len() > 0 {
 			t.Error("the volume was not created and destroyed exactly once")
 		}
 	})

@@ -46,7 +46,8 @@ func TestUnreplicatedCloneAndRestoreNeedNode(t *testing.T) {
 		if status, body := c.Call("POST", source+"/clone", clone); status >= http.StatusBadRequest {
 			t.Fatalf("the clone request returned %d %s", status, body)
 		}
-		c.Must("POST", "/v1/resource-definitions/clone/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+		c.Must("POST", "/v1/resource-definitions/clone/resources",
+			[]v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
 		time.Sleep(2 * time.Minute) // simulated time
 		c.ExpectData("clone", "precious", "n1", "n2")
 
@@ -94,9 +95,14 @@ func TestUnreplicatedInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 1)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web", LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeStorage}}}})
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{
+				Name:      "web",
+				LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeStorage}},
+			}})
 		for range 2 {
-			c.Must("POST", "/v1/resource-definitions/web/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
+			c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
+				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
 		}
 		c.Must("POST", "/v1/resource-definitions/web/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
 		const snapshots = "/v1/resource-definitions/web/snapshots"

@@ -44,7 +44,8 @@ func handleShell(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer conn.Close()
-	fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", wire.ShellProtocol)
+	fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n",
+		wire.ShellProtocol)
 	go func() {
 		_, _ = io.Copy(master, buf)
 		// The client has disconnected: hang up the processes that still use the terminal.

@@ -53,7 +53,8 @@ func allOutdated(ctx context.Context, t *testing.T, l *vm.Lab) {
 				t.Errorf("%s reads %s of %s, want %s", n.Name(), got, name, want[name])
 			}
 		}
-		if log := c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 100); !strings.Contains(log, "action=mark-up-to-date res="+name) {
+		if log := c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 100); !strings.Contains(log,
+			"action=mark-up-to-date res="+name) {
 			t.Errorf("the doctor did not repair %s:\n%s", name, log)
 		}
 	}
@@ -65,7 +66,8 @@ func (c cluster) markStale(ctx context.Context, t *testing.T, n *vm.Node, resour
 	t.Helper()
 	disk := "/dev/vg/" + resource + "_00000"
 	const block = " bs=4k count=1 status=none"
-	script(ctx, t, n, "dd iflag=direct if="+disk+" of=/run/block"+block+"; dd oflag=direct if=/dev/urandom of="+disk+block)
+	script(ctx, t, n, "dd iflag=direct if="+disk+" of=/run/block"+block+
+		"; dd oflag=direct if=/dev/urandom of="+disk+block)
 	c.verifyWith(ctx, t, n, resource, peer)
 	script(ctx, t, n, "dd oflag=direct if=/run/block of="+disk+block)
 	if markedKiB(ctx, t, c.lab, resource) == 0 {
@@ -78,7 +80,8 @@ func (c cluster) diskfulNodes(ctx context.Context, t *testing.T, resource string
 	t.Helper()
 	var out []*vm.Node
 	for i := 1; i <= 3; i++ {
-		if lvs := script(ctx, t, c.lab.Node(i), "lvs --noheadings -o lv_name vg"); strings.Contains(lvs, resource+"_00000") {
+		if lvs := script(ctx, t, c.lab.Node(i), "lvs --noheadings -o lv_name vg"); strings.Contains(lvs,
+			resource+"_00000") {
 			out = append(out, c.lab.Node(i))
 		}
 	}

@@ -35,12 +35,14 @@ func (c cluster) startS3(ctx context.Context, t *testing.T) {
 	_, err = n.Daemon(ctx, "versitygw", []string{"ROOT_ACCESS_KEY=access", "ROOT_SECRET_KEY=secret-key"},
 		"/usr/local/bin/versitygw", "--port", strings.TrimPrefix(s3Endpoint, "http://"), "posix", "/srv/s3")
 	noError(t, err)
-	script(ctx, t, n, `for i in $(seq 300); do [[ -n $(ss -Hltn 'sport = :7070') ]] && exit 0; sleep 0.2; done; cat /var/log/lab/versitygw.log >&2; exit 1`)
+	script(ctx, t, n, `for i in $(seq 300); do [[ -n $(ss -Hltn 'sport = :7070') ]] && exit 0; sleep 0.2; done; `+
+		`cat /var/log/lab/versitygw.log >&2; exit 1`)
 }
 
 func (c cluster) createRemote(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
-	c.client(ctx, t, "remote", "create", "s3", name, s3Endpoint, "backups", "us-east-1", "access", "secret-key", "--use-path-style")
+	c.client(ctx, t, "remote", "create", "s3", name, s3Endpoint, "backups", "us-east-1", "access", "secret-key",
+		"--use-path-style")
 }
 
 // awaitBackups waits until the remote has want complete backups.
@@ -69,7 +71,8 @@ func backupUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	want := script(ctx, t, l.Node(2), "dd if=/dev/urandom of=/mnt/before bs=1M count=40 conv=fsync status=none; sync; sha256sum </mnt/before")
+	want := script(ctx, t, l.Node(2),
+		"dd if=/dev/urandom of=/mnt/before bs=1M count=40 conv=fsync status=none; sync; sha256sum </mnt/before")
 
 	c.client(ctx, t, "controller", "set-property", "BackupShipping/MaxRate", "1024")
 	c.client(ctx, t, "backup", "create", "store", "vol", "--node", "n3")
@@ -127,12 +130,14 @@ func (c cluster) testRestore(ctx context.Context, t *testing.T, resource string)
 func fiftyBackups(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	c.startBucket(ctx, t)
-	c.client(ctx, t, "resource-group", "create", "single", "--place-count", "1", "--storage-pool", pool, "--layer-list", "storage")
+	c.client(ctx, t, "resource-group", "create", "single", "--place-count", "1", "--storage-pool", pool,
+		"--layer-list", "storage")
 	c.client(ctx, t, "volume-group", "create", "single")
 	for i := range 50 {
 		c.client(ctx, t, "resource-group", "spawn-resources", "single", fmt.Sprint("vol", i), "8M")
 	}
-	c.client(ctx, t, "schedule", "create", "daily", strings.TrimSpace(script(ctx, t, l.Node(1), `date -d '1 minute' '+%-M %-H * * *'`)))
+	c.client(ctx, t, "schedule", "create", "daily",
+		strings.TrimSpace(script(ctx, t, l.Node(1), `date -d '1 minute' '+%-M %-H * * *'`)))
 	c.client(ctx, t, "backup", "schedule", "enable", "store", "daily")
 	c.awaitBackups(ctx, t, 50)
 }

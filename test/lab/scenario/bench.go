@@ -47,23 +47,27 @@ func spawnAgainstScript(ctx context.Context, t *testing.T, l *vm.Lab) {
 		}))
 		scriptTook := time.Since(start)
 		c.awaitDisks(ctx, t, name, upToDate, upToDate, upToDate)
-		everywhere(ctx, t, l, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+name+"_00000")
+		everywhere(ctx, t, l, "drbdsetup down "+name+"; rm /var/lib/linstor.d/"+name+".res; lvremove -qq --yes vg/"+
+			name+"_00000")
 		if run == 0 {
 			continue // caches are cold
 		}
-		t.Logf("run %d: product %s, script %s, at most %d commands on a node", run, took.Round(time.Millisecond), scriptTook.Round(time.Millisecond), count)
+		t.Logf("run %d: product %s, script %s, at most %d commands on a node",
+			run, took.Round(time.Millisecond), scriptTook.Round(time.Millisecond), count)
 		product, bare = append(product, took), append(bare, scriptTook)
 	}
 	slices.Sort(product)
 	slices.Sort(bare)
 	p, b := product[runs/2], bare[runs/2]
-	t.Logf("three-replica spawn: product %s, script %s, ratio %.2f (target 1.10)", p.Round(time.Millisecond), b.Round(time.Millisecond), float64(p)/float64(b))
+	t.Logf("three-replica spawn: product %s, script %s, ratio %.2f (target 1.10)",
+		p.Round(time.Millisecond), b.Round(time.Millisecond), float64(p)/float64(b))
 }
 
 // post returns a shell script that sends an API request without starting a process, so that the client's
 // startup time is not measured.
 func post(path, body string) string {
-	request := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: lab\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n", path, len(body))
+	request := fmt.Sprintf("POST %s HTTP/1.1\r\nHost: lab\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
+		"Connection: close\r\n", path, len(body))
 	return fmt.Sprintf(`IFS='"' read -r _ _ _ token _ </var/lib/linstor.d/auth.json
 exec 3<>/dev/tcp/127.0.0.1/3370
 printf '%%sAuthorization: Bearer %%s\r\n\r\n%%s' %s "$token" %s >&3
@@ -107,5 +111,6 @@ func commandLines(ctx context.Context, n *vm.Node) []string {
 // bareScript returns a script that repeats a satellite's commands in the same order.
 func bareScript(name, res string, commands []string) string {
 	file := "/var/lib/linstor.d/" + name + ".res"
-	return fmt.Sprintf("printf '%%s\\n' %s >%s\nsync %s\n{\n%s\n} >/run/bare.log 2>&1", shellQuote(res), file, file, strings.Join(commands, "\n"))
+	return fmt.Sprintf("printf '%%s\\n' %s >%s\nsync %s\n{\n%s\n} >/run/bare.log 2>&1",
+		shellQuote(res), file, file, strings.Join(commands, "\n"))
 }

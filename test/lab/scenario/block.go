@@ -27,7 +27,8 @@ lvcreate -qq -V 200M --thinpool pool -n vol vg
 udevadm settle
 mkfs.xfs -q -K /dev/vg/vol 2>/dev/null || mkfs.ext4 -q /dev/vg/vol`)
 	for _, n := range l.Nodes() {
-		got := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", "|", "-o", "lv_name,pool_lv,lv_size", "vg/vol")
+		got := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", "|", "-o",
+			"lv_name,pool_lv,lv_size", "vg/vol")
 		if got != "vol|pool|200.00" {
 			t.Errorf("%s: lvs prints %q, want vol|pool|200.00", n.Name(), got)
 		}
@@ -44,7 +45,8 @@ func luks(ctx context.Context, t *testing.T, l *vm.Lab) {
 			t.Fatal(err)
 		}
 	}
-	input("cryptsetup", "-q", "luksFormat", "--type", "luks2", "--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1000", "--key-file", "-", disk)
+	input("cryptsetup", "-q", "luksFormat", "--type", "luks2", "--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1000",
+		"--key-file", "-", disk)
 	input("cryptsetup", "open", "--key-file", "-", disk, "secret")
 	script(ctx, t, n, "udevadm settle; mkfs.ext4 -q /dev/mapper/secret; cryptsetup close secret")
 	if _, err := n.RunInput(ctx, key+"!", "cryptsetup", "open", "--key-file", "-", disk, "secret"); err == nil {

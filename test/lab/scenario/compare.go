@@ -25,7 +25,8 @@ type replicaPair struct {
 }
 
 func (p replicaPair) String() string {
-	return fmt.Sprintf("%s/%d with %s (%s, %s, %s to %s, %d KiB out of sync)", p.resource, p.volume, p.peerName, p.connection, p.repl, p.disk, p.peerDisk, p.outOfSyncKiB)
+	return fmt.Sprintf("%s/%d with %s (%s, %s, %s to %s, %d KiB out of sync)",
+		p.resource, p.volume, p.peerName, p.connection, p.repl, p.disk, p.peerDisk, p.outOfSyncKiB)
 }
 
 // Compare runs at the end of a scenario. It lets DRBD verify all replicas of every volume block by block.
@@ -70,7 +71,8 @@ func Compare(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p replicaPair) {
 	t.Helper()
 	begin := fmt.Sprintf("lab: comparing %s/%d with node %d", p.resource, p.volume, p.peer)
-	script(ctx, t, n, fmt.Sprintf("echo '%s' >/dev/kmsg; drbdsetup verify %s %d %d", begin, p.resource, p.peer, p.volume))
+	script(ctx, t, n, fmt.Sprintf("echo '%s' >/dev/kmsg; drbdsetup verify %s %d %d",
+		begin, p.resource, p.peer, p.volume))
 	marked := p.outOfSyncKiB
 	c.await(ctx, t, "the end of the comparison of "+p.String(), func() (bool, string) {
 		for _, now := range pairsOf(ctx, t, n) {
@@ -80,7 +82,8 @@ func (c cluster) compare(ctx context.Context, t *testing.T, n *vm.Node, p replic
 		}
 		return p.repl == "Established", p.String()
 	})
-	found := script(ctx, t, n, fmt.Sprintf("dmesg | sed -n '\\|%s|,$p' | grep -a 'Out of sync: start=' | head -20 || true", begin))
+	found := script(ctx, t, n,
+		fmt.Sprintf("dmesg | sed -n '\\|%s|,$p' | grep -a 'Out of sync: start=' | head -20 || true", begin))
 	if found != "" || p.outOfSyncKiB > marked {
 		t.Errorf("%s: the replicas differ: %s; %d KiB were marked before\n%s", n.Name(), p, marked, found)
 	}
@@ -129,8 +132,18 @@ func pairsOf(ctx context.Context, t *testing.T, n *vm.Node) []replicaPair {
 				if disks[d.Volume] == diskless || d.Disk == diskless {
 					continue
 				}
-				pairs = append(pairs, replicaPair{resource: r.Name, volume: d.Volume, peer: peer.Peer, peerName: peer.Name, disk: disks[d.Volume], peerDisk: d.Disk,
-					connection: peer.State, repl: d.Repl, outOfSyncKiB: d.OutOfSync, localNodeID: r.NodeID})
+				pairs = append(pairs, replicaPair{
+					resource:     r.Name,
+					volume:       d.Volume,
+					peer:         peer.Peer,
+					peerName:     peer.Name,
+					disk:         disks[d.Volume],
+					peerDisk:     d.Disk,
+					connection:   peer.State,
+					repl:         d.Repl,
+					outOfSyncKiB: d.OutOfSync,
+					localNodeID:  r.NodeID,
+				})
 			}
 		}
 	}

@@ -19,19 +19,24 @@ func devicePools(ctx context.Context, t *testing.T, l *vm.Lab) {
 		return strings.TrimSpace(script(ctx, t, n, "readlink -f /dev/disk/by-id/virtio-$(hostname)-data"+nr))
 	}
 	one, two := disk("1"), disk("2")
-	if out := c.client(ctx, t, "--no-color", "physical-storage", "list"); !strings.Contains(out, one) || !strings.Contains(out, two) {
+	if out := c.client(ctx, t, "--no-color", "physical-storage", "list"); !strings.Contains(out, one) ||
+		!strings.Contains(out, two) {
 		t.Errorf("the unused disks %s and %s are not listed:\n%s", one, two, out)
 	}
-	c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), one, "--pool-name", "fast", "--storage-pool", "thin")
-	c.client(ctx, t, "physical-storage", "create-device-pool", "lvm", n.Name(), two, "--pool-name", "slow", "--storage-pool", "thick")
+	c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), one, "--pool-name", "fast",
+		"--storage-pool", "thin")
+	c.client(ctx, t, "physical-storage", "create-device-pool", "lvm", n.Name(), two, "--pool-name", "slow",
+		"--storage-pool", "thick")
 	script(ctx, t, n, "mkdir -p /var/lib/images")
 	c.client(ctx, t, "storage-pool", "create", "filethin", n.Name(), "files", "/var/lib/images")
-	out, err := n.Run(ctx, vm.BinaryClient, "--no-color", "physical-storage", "create-device-pool", "lvm", n.Name(), one, "--pool-name", "again")
+	out, err := n.Run(ctx, vm.BinaryClient, "--no-color", "physical-storage", "create-device-pool", "lvm", n.Name(),
+		one, "--pool-name", "again")
 	if err == nil {
 		t.Errorf("a disk in use was accepted for a second pool:\n%s", out)
 	}
 	for _, p := range []string{"thin", "thick", "files"} {
-		c.client(ctx, t, "resource-group", "create", "in-"+p, "--place-count", "1", "--storage-pool", p, "--layer-list", "storage")
+		c.client(ctx, t, "resource-group", "create", "in-"+p, "--place-count", "1", "--storage-pool", p,
+			"--layer-list", "storage")
 		c.client(ctx, t, "volume-group", "create", "in-"+p)
 		c.client(ctx, t, "resource-group", "spawn-resources", "in-"+p, "on-"+p, "64M")
 	}
@@ -62,7 +67,8 @@ done`
 	for _, p := range []string{"thin", "thick", "files"} {
 		c.client(ctx, t, "resource-definition", "delete", "on-"+p)
 	}
-	if left := script(ctx, t, n, "lvs --noheadings -o lv_name; losetup -l -n; ls /var/lib/images"); strings.Contains(left, "_00000") {
+	if left := script(ctx, t, n,
+		"lvs --noheadings -o lv_name; losetup -l -n; ls /var/lib/images"); strings.Contains(left, "_00000") {
 		t.Errorf("volumes were not removed:\n%s", left)
 	}
 }

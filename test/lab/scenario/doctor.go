@@ -30,7 +30,8 @@ func splitBrain(ctx context.Context, t *testing.T, l *vm.Lab) {
 			out, _ := n.Shell(ctx, "drbdadm cstate vol 2>&1")
 			return !strings.Contains(out, "Connected"), out
 		})
-		script(ctx, t, n, "mount "+dev+" /mnt && echo from-"+n.Name()+" >/mnt/data && dd if=/dev/urandom of=/mnt/more bs=1M count=4 conv=fsync status=none && umount /mnt")
+		script(ctx, t, n, "mount "+dev+" /mnt && echo from-"+n.Name()+
+			" >/mnt/data && dd if=/dev/urandom of=/mnt/more bs=1M count=4 conv=fsync status=none && umount /mnt")
 	}
 	noError(t, l.Heal(ctx))
 	c.awaitOnline(ctx, t)
@@ -47,17 +48,20 @@ func splitBrain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "doctor", "vol", "--survivor", "n2")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate)
 	snap := script(ctx, t, one, "lvs --noheadings -o lv_name vg | tr -d ' ' | grep ^vol_00000_before-heal-")
-	if got := script(ctx, t, one, "lvs --noheadings -o lv_attr,pool_lv,origin,lv_tags vg/"+snap); !strings.Contains(got, "holdfast.uuid.") || !strings.Contains(got, "vol_00000") {
+	if got := script(ctx, t, one, "lvs --noheadings -o lv_attr,pool_lv,origin,lv_tags vg/"+snap); !strings.Contains(got,
+		"holdfast.uuid.") || !strings.Contains(got, "vol_00000") {
 		t.Errorf("the snapshot is %s", got)
 	}
 	script(ctx, t, one, "lvchange -ay -K vg/"+snap)
 	if got := sum(one, snap); got != before {
 		t.Errorf("the snapshot of the discarded replica has checksum %s, but its device had %s", got, before)
 	}
-	if got := script(ctx, t, one, "mount -t ext4 -o ro,noload /dev/vg/"+snap+" /mnt && cat /mnt/data; umount /mnt"); got != "from-n1" {
+	if got := script(ctx, t, one,
+		"mount -t ext4 -o ro,noload /dev/vg/"+snap+" /mnt && cat /mnt/data; umount /mnt"); got != "from-n1" {
 		t.Errorf("the snapshot reads %q, want the discarded data", got)
 	}
-	if out := c.client(ctx, t, "--no-color", "snapshot", "list"); !strings.Contains(out, "Successful") || !strings.Contains(out, "before-heal-") {
+	if out := c.client(ctx, t, "--no-color", "snapshot", "list"); !strings.Contains(out, "Successful") ||
+		!strings.Contains(out, "before-heal-") {
 		t.Errorf("the snapshot is not listed:\n%s", out)
 	}
 	for _, n := range []*vm.Node{one, two} {

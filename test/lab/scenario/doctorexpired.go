@@ -27,7 +27,8 @@ func expiredDiscard(ctx context.Context, t *testing.T, l *vm.Lab) {
 	dev := c.device(ctx, t, one, "vol")
 	script(ctx, t, one, "mkfs.ext4 -q "+dev+" && mount "+dev+" /mnt && echo before >/mnt/data && umount /mnt")
 	setReplicationLink := func(state string) {
-		script(ctx, t, one, "ip link set dev $(ip -o address | grep -F '"+one.Addr(vm.NetB)+"/' | cut -d' ' -f2) "+state)
+		script(ctx, t, one,
+			"ip link set dev $(ip -o address | grep -F '"+one.Addr(vm.NetB)+"/' | cut -d' ' -f2) "+state)
 	}
 	state := func(n *vm.Node) string {
 		out, _ := n.Shell(ctx, "drbdadm -c /var/lib/linstor.d/vol.res cstate vol 2>&1")

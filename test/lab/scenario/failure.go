@@ -21,7 +21,9 @@ echo precious >/mnt/synced
 sync`)
 	busy := make(chan error, 1)
 	go func() {
-		_, err := n.Shell(ctx, "touch /run/begun; while :; do dd if=/dev/urandom of=/mnt/noise bs=64k count=64 conv=fsync status=none; done")
+		_, err := n.Shell(ctx,
+			"touch /run/begun; while :; do dd if=/dev/urandom of=/mnt/noise bs=64k count=64 conv=fsync "+
+				"status=none; done")
 		busy <- err
 	}()
 	script(ctx, t, n, "until [[ -s /mnt/noise ]]; do sleep 0.1; done")

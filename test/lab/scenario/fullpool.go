@@ -90,7 +90,8 @@ echo $i; dmsetup status vg-pool-tpool; dmesg | tail -5`))
 // holdOpen starts a process that runs a command and then keeps the device open.
 func holdOpen(ctx context.Context, t *testing.T, n *vm.Node, dev, command string) {
 	t.Helper()
-	script(ctx, t, n, "setsid bash -c '"+command+"; exec sleep infinity' <>"+dev+" >/dev/null 2>&1 & echo $! >/run/holder")
+	script(ctx, t, n, "setsid bash -c '"+command+"; exec sleep infinity' <>"+dev+
+		" >/dev/null 2>&1 & echo $! >/run/holder")
 }
 
 // followAdvice carries out the doctor's advice, and nothing else, until all replicas are UpToDate.
@@ -122,7 +123,8 @@ func (c cluster) follow(ctx context.Context, t *testing.T, a advice) {
 	}
 	n := c.lab.Nodes()[slices.IndexFunc(c.lab.Nodes(), func(n *vm.Node) bool { return n.Name() == a.Node })]
 	if strings.HasPrefix(a.Text, "Close the device") {
-		script(ctx, t, n, "kill -- -$(cat /run/holder); while kill -0 $(cat /run/holder) 2>/dev/null; do sleep 0.1; done")
+		script(ctx, t, n, "kill -- -$(cat /run/holder); while kill -0 $(cat /run/holder) 2>/dev/null; "+
+			"do sleep 0.1; done")
 	}
 	offline := strings.HasPrefix(a.Text, "Stop the satellite")
 	if offline {

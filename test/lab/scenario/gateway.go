@@ -43,7 +43,8 @@ func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) clu
 	c := bringUpReplicated(ctx, t, l)
 	everywhere(ctx, t, l, a.servers)
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false")
-	args := append([]string{"gateway", a.protocol, "create", "--resource-group", pair, "--resource-timeout", "180s"}, a.options...)
+	args := append([]string{"gateway", a.protocol, "create", "--resource-group", pair, "--resource-timeout", "180s"},
+		a.options...)
 	start := time.Now()
 	c.client(ctx, t, append(args, a.id, serviceIP+"/24", "64M")...)
 	t.Logf("target created and served after %s", time.Since(start).Round(100*time.Millisecond))
@@ -58,7 +59,8 @@ func serveFrom(ctx context.Context, t *testing.T, l *vm.Lab, a targetAccess) clu
 
 // awaitPort returns a script that waits until a port accepts connections.
 func awaitPort(ip string, port int) string {
-	return fmt.Sprintf("timeout 120 bash -c 'until timeout 3 bash -c \": >/dev/tcp/%s/%d\"; do sleep 0.3; done' 2>/dev/null\n", ip, port)
+	return fmt.Sprintf("timeout 120 bash -c 'until timeout 3 bash -c \": >/dev/tcp/%s/%d\"; do sleep 0.3; "+
+		"done' 2>/dev/null\n", ip, port)
 }
 
 // verifySums checks the files that the load has written against their checksums.
@@ -68,7 +70,8 @@ const verifySums = "echo 3 >/proc/sys/vm/drop_caches; (cd /mnt && sha256sum --qu
 func (c cluster) active(ctx context.Context, t *testing.T, resource string) int {
 	t.Helper()
 	for i := range c.lab.Nodes() {
-		if out, err := c.lab.Node(i+1).Run(ctx, "drbdsetup", "role", resource); err == nil && strings.TrimSpace(out) == "Primary" {
+		if out, err := c.lab.Node(i+1).Run(ctx, "drbdsetup", "role", resource); err == nil &&
+			strings.TrimSpace(out) == "Primary" {
 			return i + 1
 		}
 	}
@@ -90,7 +93,9 @@ func (c cluster) evict(ctx context.Context, t *testing.T, resource string) {
 }
 
 // measureStall runs do while a client writes to the target, and returns how long the client's I/O stalled.
-func (c cluster) measureStall(ctx context.Context, t *testing.T, client *vm.Node, what string, do func()) time.Duration {
+func (c cluster) measureStall(
+	ctx context.Context, t *testing.T, client *vm.Node, what string, do func(),
+) time.Duration {
 	t.Helper()
 	script(ctx, t, client, "touch /run/load-reset")
 	c.awaitWrites(ctx, t, client)

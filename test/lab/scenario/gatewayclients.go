@@ -20,9 +20,14 @@ func gatewayISCSI(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 func iscsiAccess() targetAccess {
 	const iqn, initiator = "iqn.2026-01.com.example:disk", "iqn.2026-01.com.example:client"
-	return targetAccess{protocol: "iscsi", id: iqn, resource: "disk", port: 3260,
-		options: []string{"--username", "client", "--password", "secret12chars", "--allowed-initiators", initiator},
-		edit:    []string{"--allowed-initiators", initiator + ",iqn.2026-01.com.example:second", "--service-ips", serviceIP + "/24,10.77.1.99/24"},
+	return targetAccess{
+		protocol: "iscsi",
+		id:       iqn,
+		resource: "disk",
+		port:     3260,
+		options:  []string{"--username", "client", "--password", "secret12chars", "--allowed-initiators", initiator},
+		edit: []string{"--allowed-initiators", initiator + ",iqn.2026-01.com.example:second", "--service-ips",
+			serviceIP + "/24,10.77.1.99/24"},
 		attach: `
 echo InitiatorName=` + initiator + ` >/etc/iscsi/initiatorname.iscsi
 modprobe -a iscsi_tcp sd_mod
@@ -49,9 +54,14 @@ func gatewayNVMe(ctx context.Context, t *testing.T, l *vm.Lab) { testFailover(ct
 
 func nvmeAccess() targetAccess {
 	const nqn = "example:nvme:disk"
-	return targetAccess{protocol: "nvme", id: nqn, resource: "disk", port: 4420,
-		edit: []string{"--service-ips", serviceIP + "/24,10.77.1.99/24"},
-		attach: "modprobe nvme-tcp; nvme connect -t tcp -a " + serviceIP + " -s 4420 -n " + nqn + " --reconnect-delay=2" + nvmeDisk +
+	return targetAccess{
+		protocol: "nvme",
+		id:       nqn,
+		resource: "disk",
+		port:     4420,
+		edit:     []string{"--service-ips", serviceIP + "/24,10.77.1.99/24"},
+		attach: "modprobe nvme-tcp; nvme connect -t tcp -a " + serviceIP + " -s 4420 -n " + nqn +
+			" --reconnect-delay=2" + nvmeDisk +
 			"mkfs.ext4 -q $dev && mount $dev /mnt",
 		identity: nvmeDisk + "cat /sys/class/block/$(basename $dev)/{wwid,uuid,nguid}",
 		size:     nvmeDisk + "nvme ns-rescan /dev/nvme0; echo $(($(blockdev --getsize64 $dev)>>20))",

@@ -15,7 +15,8 @@ import (
 // bringUpWithSystemd runs Holdfast under systemd, with the unit files from its packages.
 func bringUpWithSystemd(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Helper()
-	for _, unit := range []string{"holdfast-controller", "holdfast-satellite", "linstor-controller", "linstor-satellite"} {
+	for _, unit := range []string{"holdfast-controller", "holdfast-satellite", "linstor-controller",
+		"linstor-satellite"} {
 		text, err := os.ReadFile("../../packaging/systemd/" + unit + ".service")
 		noError(t, err)
 		noError(t, l.Each(ctx, func(ctx context.Context, n *vm.Node) error {
@@ -26,7 +27,8 @@ func bringUpWithSystemd(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
 	t.Cleanup(func() {
 		for _, n := range l.Nodes() {
 			if t.Failed() {
-				out, _ := n.Shell(context.WithoutCancel(ctx), "journalctl -n 80 _TRANSPORT=stdout _TRANSPORT=journal _TRANSPORT=syslog")
+				out, _ := n.Shell(context.WithoutCancel(ctx),
+					"journalctl -n 80 _TRANSPORT=stdout _TRANSPORT=journal _TRANSPORT=syslog")
 				t.Logf("journal of %s:\n%s", n.Name(), out)
 			}
 		}
@@ -92,7 +94,8 @@ func (c cluster) awaitController(ctx context.Context, t *testing.T, after string
 	start := time.Now()
 	c.await(ctx, t, "the controller after "+after, func() (bool, string) {
 		return slices.ContainsFunc(nodes, func(n int) bool {
-			out, _ := c.lab.Node(n).Shell(ctx, ": >/dev/tcp/127.0.0.1/3370; holdfast --controllers localhost controller list-properties")
+			out, _ := c.lab.Node(n).
+				Shell(ctx, ": >/dev/tcp/127.0.0.1/3370; holdfast --controllers localhost controller list-properties")
 			return strings.Contains(out, "before-the-failure")
 		}), "no response"
 	})

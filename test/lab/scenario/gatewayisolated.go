@@ -42,7 +42,8 @@ func gatewayIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	if now := c.active(ctx, t, a.resource); now != 1 {
 		t.Errorf("node %d serves the target after the isolated node returned", now)
 	}
-	t.Log(script(ctx, t, client, endLoad+"echo 3 >/proc/sys/vm/drop_caches; (cd /mnt && sha256sum --quiet -c sums)"+"\n"+a.detach))
+	t.Log(script(ctx, t, client, endLoad+"echo 3 >/proc/sys/vm/drop_caches; (cd /mnt && sha256sum --quiet -c sums)"+
+		"\n"+a.detach))
 }
 
 // gatewayTwoTargets serves two targets from one node. Editing the configuration file of one target by hand,
@@ -55,12 +56,15 @@ func gatewayTwoTargets(ctx context.Context, t *testing.T, l *vm.Lab) {
 	start := time.Now()
 	const other = "example:nvme:other"
 	c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", "false") // no diskful replica on the client
-	c.client(ctx, t, "gateway", "nvme", "create", "--resource-group", pair, "--resource-timeout", "180s", other, "10.77.0.98/24", "32M")
+	c.client(ctx, t, "gateway", "nvme", "create", "--resource-group", pair, "--resource-timeout", "180s", other,
+		"10.77.0.98/24", "32M")
 	t.Logf("a second target is served after %s", time.Since(start).Round(100*time.Millisecond))
 	if c.active(ctx, t, "other") != 2 {
 		must(ctx, t, l.Node(1), vm.BinaryClient, "reactor", "evict", "linstor-gateway-nvmeof-other")
 	}
-	script(ctx, t, client, awaitPort("10.77.0.98", 4420)+"modprobe nvme-tcp; nvme connect -t tcp -a 10.77.0.98 -s 4420 -n "+other+nvmeDisk+"dd if=$dev of=/dev/null bs=1M status=none")
+	script(ctx, t, client,
+		awaitPort("10.77.0.98", 4420)+"modprobe nvme-tcp; nvme connect -t tcp -a 10.77.0.98 -s 4420 -n "+other+nvmeDisk+
+			"dd if=$dev of=/dev/null bs=1M status=none")
 	everywhere(ctx, t, l, "echo '# by hand' >>/etc/drbd-reactor.d/linstor-gateway-nvmeof-other.toml")
 	c.await(ctx, t, "the problem to be listed", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "gateway", "nvme", "list")

@@ -133,7 +133,8 @@ func (c cluster) mountTargets(ctx context.Context, t *testing.T, names []string,
 	create := ""
 	for i, a := range targets {
 		everywhere(ctx, t, c.lab, a.servers)
-		create += fmt.Sprintf("holdfast gateway %s create -r %s --resource-timeout 600s %s %s %s/24 64M &\npids+=($!)\n",
+		create += fmt.Sprintf("holdfast gateway %s create -r %s --resource-timeout 600s %s %s %s/24 64M &\n"+
+			"pids+=($!)\n",
 			a.protocol, pair, strings.Join(a.options, " "), strings.Replace(a.id, a.resource, names[i], 1), address(i))
 	}
 	script(ctx, t, c.lab.Node(1), create+`for pid in "${pids[@]}"; do wait $pid; done`)

@@ -27,7 +27,8 @@ exec 3<>/dev/tcp/127.0.0.1/9942; env printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3;
 func linstorGatewayInterop(ctx context.Context, t *testing.T, l *vm.Lab) {
 	archive := os.Getenv(upstreamVariable)
 	if archive == "" {
-		t.Skip("not run: needs linstor-gateway and drbd-reactor; set the path of a tar file that contains them in " + upstreamVariable)
+		t.Skip("not run: needs linstor-gateway and drbd-reactor; set the path of a tar file that contains them in " +
+			upstreamVariable)
 	}
 	noError(t, l.Unpack(ctx, archive))
 	script(ctx, t, l.Node(1), `mkdir -p /etc/linstor; printf '[access]\nmode = "open"\n' >/etc/linstor/linstor.toml`)
@@ -40,20 +41,25 @@ func linstorGatewayInterop(ctx context.Context, t *testing.T, l *vm.Lab) {
 	everywhere(ctx, t, l, startReactor)
 	_, err := first.Daemon(ctx, "linstor-gateway", nil, "/usr/sbin/linstor-gateway", "server")
 	noError(t, err)
-	t.Log(script(ctx, t, first, "for i in $(seq 100); do (: >/dev/tcp/127.0.0.1/8337) 2>/dev/null && break; sleep 0.3; done\n"+
-		"linstor-gateway nvme create -r "+pair+" --resource-timeout 120s "+a.id+" "+serviceIP+"/24 64M"))
+	t.Log(script(ctx, t, first,
+		"for i in $(seq 100); do (: >/dev/tcp/127.0.0.1/8337) 2>/dev/null && break; sleep 0.3; done\n"+
+			"linstor-gateway nvme create -r "+pair+" --resource-timeout 120s "+a.id+" "+serviceIP+"/24 64M"))
 	script(ctx, t, first, "cp /run/metrics.toml /etc/drbd-reactor.d")
 	reactorMetrics := script(ctx, t, first, metricNames)
 	script(ctx, t, initiator, awaitPort(serviceIP, a.port)+a.attach+load)
 	before := script(ctx, t, initiator, a.identity)
 	// The LINSTOR Gateway client works against Holdfast's API.
 	t.Log(script(ctx, t, first, "linstor-gateway -c http://localhost:3370 nvme list | grep "+a.id))
-	c.measureStall(ctx, t, initiator, "drbd-reactor stopped", func() { everywhere(ctx, t, l, "systemctl stop drbd-reactor-reload.path drbd-reactor") })
+	c.measureStall(ctx, t, initiator, "drbd-reactor stopped", func() {
+		everywhere(ctx, t, l, "systemctl stop drbd-reactor-reload.path drbd-reactor")
+	})
 	if satelliteMetrics := script(ctx, t, first, metricNames); satelliteMetrics != reactorMetrics {
 		t.Errorf("drbd-reactor serves the metrics\n%s\nand the satellite\n%s", reactorMetrics, satelliteMetrics)
 	}
 	script(ctx, t, first, "rm /etc/drbd-reactor.d/metrics.toml")
-	c.measureStall(ctx, t, initiator, "target taken over", func() { c.client(ctx, t, "gateway", "nvme", "upgrade", a.id) })
+	c.measureStall(ctx, t, initiator, "target taken over", func() {
+		c.client(ctx, t, "gateway", "nvme", "upgrade", a.id)
+	})
 	c.measureStall(ctx, t, initiator, "target reverted", func() {
 		c.client(ctx, t, "gateway", "nvme", "revert", a.id)
 		everywhere(ctx, t, l, startReactor)
@@ -63,7 +69,8 @@ func linstorGatewayInterop(ctx context.Context, t *testing.T, l *vm.Lab) {
 		t.Errorf("the identity of the volume changed from\n%s\nto\n%s", before, after)
 	}
 	t.Log(script(ctx, t, initiator, endLoad+verifySums+a.detach))
-	t.Log(script(ctx, t, first, "linstor-gateway nvme list | grep Started; linstor-gateway nvme delete -f --resource-timeout 120s "+a.id))
+	t.Log(script(ctx, t, first,
+		"linstor-gateway nvme list | grep Started; linstor-gateway nvme delete -f --resource-timeout 120s "+a.id))
 	c.awaitVolumes(ctx, t, nil)
 }
 

@@ -45,7 +45,8 @@ func (c cluster) register(ctx context.Context, t *testing.T) {
 	for _, n := range l.Nodes() {
 		c.client(ctx, t, "storage-pool", "create", "lvmthin", n.Name(), pool, "vg/pool")
 	}
-	c.client(ctx, t, "resource-group", "create", group, "--place-count", "3", "--storage-pool", pool, "--layer-list", "storage")
+	c.client(ctx, t, "resource-group", "create", group, "--place-count", "3", "--storage-pool", pool,
+		"--layer-list", "storage")
 	c.client(ctx, t, "volume-group", "create", group)
 }
 
@@ -91,7 +92,8 @@ type nodeState struct {
 // decodeList decodes the CLI's JSON output, which is either a list or a list that contains one list.
 func decodeList(out string, into any) error {
 	var nested []json.RawMessage
-	if json.Unmarshal([]byte(out), &nested) == nil && len(nested) == 1 && strings.HasPrefix(strings.TrimSpace(string(nested[0])), "[") {
+	if json.Unmarshal([]byte(out), &nested) == nil && len(nested) == 1 &&
+		strings.HasPrefix(strings.TrimSpace(string(nested[0])), "[") {
 		return json.Unmarshal(nested[0], into)
 	}
 	return json.Unmarshal([]byte(out), into)
@@ -101,7 +103,8 @@ func decodeList(out string, into any) error {
 // does not depend on what Holdfast reports.
 func (c cluster) volumes(ctx context.Context, t *testing.T, n *vm.Node) []string {
 	t.Helper()
-	out := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", " ", "-o", "lv_name,lv_size", "-S", "pool_lv=pool", "vg")
+	out := must(ctx, t, n, "lvs", "--noheadings", "--units", "m", "--nosuffix", "--separator", " ", "-o",
+		"lv_name,lv_size", "-S", "pool_lv=pool", "vg")
 	var volumes []string
 	for line := range strings.Lines(out) {
 		if line = strings.TrimSpace(line); line != "" {
@@ -138,9 +141,11 @@ func (c cluster) diagnostics(ctx context.Context) string {
 	}
 	fmt.Fprintf(&b, "controller's log:\n%s\n", c.lab.Node(1).DaemonLog(ctx, vm.BinaryController, 20))
 	for _, n := range c.lab.Nodes() {
-		busy, _ := n.Shell(ctx, "uptime; ps -eo pid,ppid,stat,wchan:20,etime,args --sort=-etime | grep -v ' \\[' | tail -25")
+		busy, _ := n.Shell(ctx,
+			"uptime; ps -eo pid,ppid,stat,wchan:20,etime,args --sort=-etime | grep -v ' \\[' | tail -25")
 		generations, _ := n.Shell(ctx, "for p in 0 1 2; do drbdsetup get-gi vol $p 0; done 2>&1; true")
-		fmt.Fprintf(&b, "%s: satellite's log:\n%s\nprocesses:\n%s\ngenerations:\n%s\n", n.Name(), n.DaemonLog(ctx, vm.BinarySatellite, 20), busy, generations)
+		fmt.Fprintf(&b, "%s: satellite's log:\n%s\nprocesses:\n%s\ngenerations:\n%s\n",
+			n.Name(), n.DaemonLog(ctx, vm.BinarySatellite, 20), busy, generations)
 	}
 	return b.String()
 }
@@ -170,7 +175,9 @@ func (c cluster) awaitProgress(ctx context.Context, t *testing.T, what string, r
 	})
 }
 
-func (c cluster) awaitWithin(ctx context.Context, t *testing.T, what string, end *time.Timer, reached func() (bool, string)) {
+func (c cluster) awaitWithin(
+	ctx context.Context, t *testing.T, what string, end *time.Timer, reached func() (bool, string),
+) {
 	t.Helper()
 	defer end.Stop()
 	tick := time.NewTicker(500 * time.Millisecond)

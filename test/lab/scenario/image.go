@@ -40,11 +40,13 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.awaitOnline(ctx, t)
 	for _, n := range l.Nodes() {
 		disk := strings.TrimSpace(must(ctx, t, n, "readlink", "-f", n.Disk(1)))
-		c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), disk, "--pool-name", "vg/pool", "--storage-pool", pool)
+		c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), disk, "--pool-name", "vg/pool",
+			"--storage-pool", pool)
 	}
 	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
 	spawn := func(name, layers, count string) {
-		c.client(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool, "--layer-list", layers)
+		c.client(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool,
+			"--layer-list", layers)
 		c.client(ctx, t, "resource-group", "set-property", name, "FileSystem/Type", "ext4")
 		c.client(ctx, t, "resource-group", "spawn-resources", name, name, "32M")
 		c.awaitCreated(ctx, t, name, count)
@@ -64,11 +66,13 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		want := checksum(ctx, t, l.Node(1), c.device(ctx, t, l.Node(1), name), fill)
 		c.awaitDisks(ctx, t, name, upToDate, upToDate)
 		c.client(ctx, t, "volume-definition", "set-size", name, "0", "64M")
-		script(ctx, t, l.Node(2), fmt.Sprintf("[ $(blockdev --getsize64 %s) -ge %d ]", c.device(ctx, t, l.Node(2), name), 64<<20))
+		script(ctx, t, l.Node(2), fmt.Sprintf("[ $(blockdev --getsize64 %s) -ge %d ]",
+			c.device(ctx, t, l.Node(2), name), 64<<20))
 		replicated(name, want)
 	}
 
-	metrics := script(ctx, t, l.Node(2), `exec 3<>/dev/tcp/127.0.0.1/9942; printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3; cat <&3`)
+	metrics := script(ctx, t, l.Node(2),
+		`exec 3<>/dev/tcp/127.0.0.1/9942; printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3; cat <&3`)
 	if !strings.Contains(metrics, "drbd_device_quorum{") {
 		t.Errorf("the satellite's metrics are:\n%s", metrics)
 	}
@@ -81,9 +85,11 @@ func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 	}
 	want := checksum(ctx, t, owner, "/dev/vg/single_00000", fill)
 	c.client(ctx, t, "snapshot", "create", "single", "snap")
-	c.client(ctx, t, "resource-definition", "create", "restored", "--resource-group", "clear", "--layer-list", "drbd,storage")
+	c.client(ctx, t, "resource-definition", "create", "restored", "--resource-group", "clear", "--layer-list",
+		"drbd,storage")
 	for _, object := range []string{"volume-definition", "resource"} {
-		c.client(ctx, t, "snapshot", object, "restore", "--from-resource", "single", "--from-snapshot", "snap", "--to-resource", "restored")
+		c.client(ctx, t, "snapshot", object, "restore", "--from-resource", "single", "--from-snapshot", "snap",
+			"--to-resource", "restored")
 	}
 	c.client(ctx, t, "resource-definition", "auto-place", "restored")
 	replicated("restored", want)
@@ -137,7 +143,8 @@ func startFromImage(ctx context.Context, t *testing.T, l *vm.Lab) {
 		if err := n.Put(ctx, "/image.ext4", 0o600, f); err != nil {
 			return err
 		}
-		_, err = n.Daemon(ctx, vm.BinarySatellite, nil, "unshare", "--mount", "--ipc", "--pid", "--fork", "sh", "-ec", pod)
+		_, err = n.Daemon(ctx, vm.BinarySatellite, nil, "unshare", "--mount", "--ipc", "--pid", "--fork",
+			"sh", "-ec", pod)
 		return err
 	}))
 }

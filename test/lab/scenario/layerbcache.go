@@ -19,7 +19,9 @@ func bcacheLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.place(ctx, t, "vol", n)
 	dev := c.awaitDevice(ctx, t, n, "vol")
 	sum := fill(ctx, t, n, dev, "/mnt", 16)
-	t.Logf("%s: %s", dev, script(ctx, t, n, "head /sys/fs/bcache/*-*/bdev0/{state,cache_mode,dirty_data,writeback_percent,dev/size,dev/uevent}; lsblk; bcache-super-show /dev/vg/vol_00000"))
+	t.Logf("%s: %s", dev,
+		script(ctx, t, n, "head /sys/fs/bcache/*-*/bdev0/{state,cache_mode,dirty_data,writeback_percent,dev/size,"+
+			"dev/uevent}; lsblk; bcache-super-show /dev/vg/vol_00000"))
 	c.awaitSize(ctx, t, n, dev, 64)
 	c.restartSatellite(ctx, t, n)
 	checkSum(t, "after a satellite restart", script(ctx, t, n, "sha256sum </mnt/data"), sum)

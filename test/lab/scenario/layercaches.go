@@ -65,7 +65,8 @@ func (c cluster) checkFlushed(ctx context.Context, t *testing.T, n *vm.Node, sum
 			return !strings.Contains(out, "cache_"+name+"_00000"), out
 		})
 		got := script(ctx, t, n, "lvchange -qq -K -ay vg/"+name+"_00000; udevadm settle; dmsetup ls >/dev/null")
-		checkSum(t, name+": on the backing device", sumOf(ctx, t, n, "/dev/vg/"+name+"_00000", "-o", "ro,noload"), sums[name])
+		checkSum(t, name+": on the backing device", sumOf(ctx, t, n, "/dev/vg/"+name+"_00000", "-o", "ro,noload"),
+			sums[name])
 		if got != "" {
 			t.Logf("%s: %s", name, got)
 		}

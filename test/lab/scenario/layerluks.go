@@ -64,7 +64,8 @@ func luksLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.checkLocked(ctx, t)
 	c.spawn(ctx, t, "other", "20M")
 	c.client(ctx, t, "resource-definition", "delete", "other")
-	if out, err := l.Node(1).Run(ctx, vm.BinaryClient, "encryption", "enter-passphrase", "--passphrase", "wrong"); err == nil {
+	if out, err := l.Node(1).Run(ctx, vm.BinaryClient, "encryption", "enter-passphrase", "--passphrase",
+		"wrong"); err == nil {
 		t.Errorf("a wrong passphrase was accepted:\n%s", out)
 	}
 	c.client(ctx, t, "encryption", "enter-passphrase", "--passphrase", passphrase)

@@ -26,7 +26,8 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 	sum := fill(ctx, t, initiator, dev, "/mnt", 16)
 	c.restartSatellite(ctx, t, target)
 	c.restartSatellite(ctx, t, initiator)
-	checkSum(t, "after restarting the satellites", script(ctx, t, initiator, "echo 3 >/proc/sys/vm/drop_caches; sha256sum </mnt/data"), sum)
+	checkSum(t, "after restarting the satellites",
+		script(ctx, t, initiator, "echo 3 >/proc/sys/vm/drop_caches; sha256sum </mnt/data"), sum)
 	c.client(ctx, t, "volume-definition", "set-size", "vol", "0", "96M")
 	c.await(ctx, t, "the larger device on the initiator", func() (bool, string) {
 		out, _ := initiator.Shell(ctx, "blockdev --getsize64 "+dev)
@@ -64,7 +65,11 @@ func nvmeLayer(ctx context.Context, t *testing.T, l *vm.Lab) {
 func (c cluster) remoteWriteCache(ctx context.Context, t *testing.T) {
 	t.Helper()
 	target, initiator, third := c.lab.Node(1), c.lab.Node(2), c.lab.Node(3)
-	for key, value := range map[string]string{"Writecache/PoolName": fastPool, "Writecache/Size": "32768", "Writecache/Options/HighWatermark": "90"} {
+	for key, value := range map[string]string{
+		"Writecache/PoolName":              fastPool,
+		"Writecache/Size":                  "32768",
+		"Writecache/Options/HighWatermark": "90",
+	} {
 		c.client(ctx, t, "controller", "set-property", key, value)
 	}
 	c.define(ctx, t, "far", "64M", "writecache,nvme,storage")
@@ -74,14 +79,16 @@ func (c cluster) remoteWriteCache(ctx context.Context, t *testing.T) {
 	if !strings.HasSuffix(dev, "/linstor_writecache_far_00000") {
 		t.Errorf("the initiator's device is %s", dev)
 	}
-	if out := script(ctx, t, target, "dmsetup ls; lvs --noheadings -o lv_name"); strings.Contains(out, "far.cache") || strings.Contains(out, "writecache_far") {
+	if out := script(ctx, t, target, "dmsetup ls; lvs --noheadings -o lv_name"); strings.Contains(out, "far.cache") ||
+		strings.Contains(out, "writecache_far") {
 		t.Errorf("the target has a cache device:\n%s", out)
 	}
 	sum := fill(ctx, t, initiator, dev, "/mnt", 8)
 	script(ctx, t, initiator, "umount /mnt; sync")
 	t.Logf("the cache after writing: %s", script(ctx, t, initiator, "dmsetup status linstor_writecache_far_00000"))
 	c.powerCut(ctx, t, initiator, nil)
-	checkSum(t, "behind the write cache after its power cut", sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
+	checkSum(t, "behind the write cache after its power cut",
+		sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
 	c.client(ctx, t, "resource", "delete", initiator.Name(), "far")
 	c.awaitRemoved(ctx, t, initiator, "far")
 	c.client(ctx, t, "resource", "create", third.Name(), "far", "--nvme-initiator")
@@ -101,7 +108,8 @@ sha256sum </mnt/data; umount /mnt; sync`)
 	})
 	c.awaitRemoved(ctx, t, third, "far")
 	c.client(ctx, t, "resource", "create", initiator.Name(), "far", "--nvme-initiator")
-	checkSum(t, "after a deletion while the node was off", sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
+	checkSum(t, "after a deletion while the node was off",
+		sumOf(ctx, t, initiator, c.awaitDevice(ctx, t, initiator, "far")), sum)
 	c.client(ctx, t, "resource-definition", "delete", "far")
 	c.awaitVolumes(ctx, t, nil)
 	c.checkNoDevices(ctx, t, "far_00000", "far.cache_00000", "LS-NVMe_far", "nvme")

@@ -14,7 +14,9 @@ import (
 func fileSystemAndLimits(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := bringUp(ctx, t, l)
 	n := l.Node(2)
-	everywhere(ctx, t, l, `mkdir -p /sys/fs/cgroup/load && echo +io >/sys/fs/cgroup/cgroup.subtree_control && test -e /sys/fs/cgroup/load/io.max`)
+	everywhere(ctx, t, l,
+		`mkdir -p /sys/fs/cgroup/load && echo +io >/sys/fs/cgroup/cgroup.subtree_control && test -e `+
+			`/sys/fs/cgroup/load/io.max`)
 	for _, f := range []struct{ kind, size, params, layers string }{
 		{"ext4", "64M", "-L label-ext4 -m 0", "storage"},
 		{"xfs", "320M", "-L label-xfs", "storage"},
@@ -49,7 +51,9 @@ func (c cluster) checkLimits(ctx context.Context, t *testing.T, n *vm.Node, reso
 	t.Helper()
 	dev := c.awaitDevice(ctx, t, n, resource)
 	limits := func() string {
-		return script(ctx, t, n, "grep ^$(lsblk -dno MAJ:MIN "+dev+" | tr -d ' '): /sys/fs/cgroup/load/io.max || grep \"^$(lsblk -dno MAJ:MIN "+dev+" | tr -d ' ') \" /sys/fs/cgroup/load/io.max || true")
+		return script(ctx, t, n,
+			"grep ^$(lsblk -dno MAJ:MIN "+dev+" | tr -d ' '): /sys/fs/cgroup/load/io.max || grep \"^$(lsblk -dno "+
+				"MAJ:MIN "+dev+" | tr -d ' ') \" /sys/fs/cgroup/load/io.max || true")
 	}
 	const mib = "1048576"
 	c.client(ctx, t, "resource-definition", "set-property", resource, "sys/fs/blkio_throttle_write", mib)
@@ -65,7 +69,7 @@ dd if=/dev/zero of=`+dev+` bs=512k count=8 seek=40 oflag=direct status=none
 echo $(( ($(date +%s%N)-begin)/1000000 ))
 echo $$ >/sys/fs/cgroup/cgroup.procs`)
 	t.Logf("4 MiB took %s ms with a limit of 1 MiB/s", took)
-	if len(took) < 4 || len(took) == 4 && took < "2500" {
+	if len(took) < 4 || (len(took) == 4 && took < "2500") {
 		t.Errorf("writing 4 MiB took %s ms, although 1 MiB/s is the limit", took)
 	}
 	c.client(ctx, t, "resource-definition", "set-property", resource, "sys/fs/blkio_throttle_write", "")

@@ -125,7 +125,9 @@ func checkSum(t *testing.T, when, got, want string) {
 func (c cluster) checkNoDevices(ctx context.Context, t *testing.T, names ...string) {
 	t.Helper()
 	for _, n := range c.lab.Nodes() {
-		left := script(ctx, t, n, "lvs --noheadings -o lv_name; dmsetup ls; ls /sys/block; ls /sys/kernel/config/nvmet/subsystems 2>/dev/null || true")
+		left := script(ctx, t, n,
+			"lvs --noheadings -o lv_name; dmsetup ls; ls /sys/block; "+
+				"ls /sys/kernel/config/nvmet/subsystems 2>/dev/null || true")
 		for _, name := range names {
 			if strings.Contains(left, name) {
 				t.Errorf("%s has leftover devices of %s:\n%s", n.Name(), name, left)

@@ -23,7 +23,8 @@ func replacementsWhileOffline(ctx context.Context, t *testing.T, l *vm.Lab) {
 	// The writer rewrites the existing data, so the checksum is the same no matter when it is interrupted.
 	dev := c.device(ctx, t, l.Node(2), "vol")
 	script(ctx, t, l.Node(2), "dd if="+dev+" of=/run/head bs=64k count=16 status=none; touch /run/write\n"+
-		"setsid bash -c 'while [ -e /run/write ] && dd if=/run/head of="+dev+" bs=4k oflag=direct; do :; done' >/dev/null 2>&1 &")
+		"setsid bash -c 'while [ -e /run/write ] && dd if=/run/head of="+dev+
+		" bs=4k oflag=direct; do :; done' >/dev/null 2>&1 &")
 	c.await(ctx, t, "a Primary on n2", func() (bool, string) {
 		r := c.kernel(ctx, t, l.Node(2))["vol"]
 		return r.Role == "Primary", fmt.Sprint(r)

@@ -68,7 +68,8 @@ func (c cluster) checkData(ctx context.Context, t *testing.T, want string, nodes
 func cannotWrite(ctx context.Context, t *testing.T, n *vm.Node, dev string) {
 	t.Helper()
 	if out, err := n.Shell(ctx, "dd if=/dev/zero of="+dev+" bs=64k count=1 oflag=direct status=none"); err == nil {
-		t.Errorf("a node with stale data could write: %s\n%s", out, must(ctx, t, n, "drbdsetup", "status", "vol", "--verbose"))
+		t.Errorf("a node with stale data could write: %s\n%s",
+			out, must(ctx, t, n, "drbdsetup", "status", "vol", "--verbose"))
 	}
 }
 
@@ -431,7 +432,8 @@ func spawnTwenty(ctx context.Context, t *testing.T, l *vm.Lab) {
 	start := time.Now()
 	for i := range count {
 		go func() {
-			_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", replicas, fmt.Sprintf("vol%d", i), "20M")
+			_, err := l.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", replicas,
+				fmt.Sprintf("vol%d", i), "20M")
 			errs <- err
 		}()
 	}
@@ -507,7 +509,8 @@ func controllerKilled(ctx context.Context, t *testing.T, l *vm.Lab) {
 	for round := range rounds {
 		for i, f := range workflows {
 			// The first two replicas are those of n1 and n2.
-			c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget", map[bool]string{true: "false", false: "true"}[i == 0])
+			c.client(ctx, t, "node", "set-property", "n3", "AutoplaceTarget",
+				map[bool]string{true: "false", false: "true"}[i == 0])
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)

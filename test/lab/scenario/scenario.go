@@ -62,7 +62,12 @@ func All() []Scenario {
 		{Name: "replicated/last-uptodate-lost", Modules: drbd, Binaries: true, Run: lastUpToDateLost},
 		{Name: "replicated/former-disk", Modules: drbd, Binaries: true, Run: formerDisk},
 		{Name: "replicated/former-diskless", Modules: drbd, Binaries: true, Run: formerDiskless},
-		{Name: "replicated/replica-added-satellite-down", Modules: drbd, Binaries: true, Run: replicaAddedSatelliteDown},
+		{
+			Name:     "replicated/replica-added-satellite-down",
+			Modules:  drbd,
+			Binaries: true,
+			Run:      replicaAddedSatelliteDown,
+		},
 		{Name: "replicated/replica-added-node-isolated", Modules: drbd, Binaries: true, Run: replicaAddedNodeIsolated},
 		{Name: "replicated/replicas-added-under-quorum", Modules: drbd, Binaries: true, Run: replicasAddedUnderQuorum},
 		{Name: "replicated/replacements-while-offline", Nodes: 4, Modules: drbd, Binaries: true,
@@ -141,7 +146,8 @@ func (s Scenario) SkipReason(l *vm.Lab, binaries string) string {
 		}
 	}
 	if len(missing) > 0 {
-		return "needs the kernel modules " + strings.Join(missing, ", ") + "; set HOLDFAST_LAB_MODULES to a directory that contains them"
+		return "needs the kernel modules " + strings.Join(missing, ", ") +
+			"; set HOLDFAST_LAB_MODULES to a directory that contains them"
 	}
 	if !s.Binaries {
 		return ""
@@ -150,7 +156,8 @@ func (s Scenario) SkipReason(l *vm.Lab, binaries string) string {
 		return "needs the Holdfast binaries; set HOLDFAST_LAB_BIN to their directory"
 	}
 	if missing := vm.MissingBinaries(binaries); len(missing) > 0 {
-		return fmt.Sprintf("directory %s does not contain %s; build the binaries first", binaries, strings.Join(missing, ", "))
+		return fmt.Sprintf("directory %s does not contain %s; build the binaries first",
+			binaries, strings.Join(missing, ", "))
 	}
 	return ""
 }

@@ -52,8 +52,10 @@ func snapshotUnderLoad(ctx context.Context, t *testing.T, l *vm.Lab) {
 while kill -0 $(cat /run/rounds.pid) 2>/dev/null; do sleep 0.1; done
 cat /run/rounds.log >&2; cat /run/rounds-count`)
 	c.client(ctx, t, "resource-definition", "create", "copy")
-	c.client(ctx, t, "snapshot", "volume-definition", "restore", "--from-resource", "vol", "--from-snapshot", "busy", "--to-resource", "copy")
-	c.client(ctx, t, "snapshot", "resource", "restore", "--from-resource", "vol", "--from-snapshot", "busy", "--to-resource", "copy")
+	c.client(ctx, t, "snapshot", "volume-definition", "restore", "--from-resource", "vol", "--from-snapshot", "busy",
+		"--to-resource", "copy")
+	c.client(ctx, t, "snapshot", "resource", "restore", "--from-resource", "vol", "--from-snapshot", "busy",
+		"--to-resource", "copy")
 	c.awaitAllDisks(ctx, t, "copy", 3, upToDate, upToDate, upToDate)
 	var first string
 	for i, n := range l.Nodes() {
@@ -135,7 +137,8 @@ func cloneInUse(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "resource-group", "spawn-resources", replicas, "vol", "100M")
 	c.awaitDisks(ctx, t, "vol", upToDate, upToDate, upToDate)
 	c.startLoad(ctx, t, l.Node(2), "vol")
-	want := script(ctx, t, l.Node(2), "dd if=/dev/urandom of=/mnt/before bs=1M count=8 conv=fsync status=none; sync; sha256sum </mnt/before")
+	want := script(ctx, t, l.Node(2),
+		"dd if=/dev/urandom of=/mnt/before bs=1M count=8 conv=fsync status=none; sync; sha256sum </mnt/before")
 	c.allowSlowSnapshots(ctx, t)
 	c.client(ctx, t, "resource-definition", "clone", "vol", "copy")
 	c.awaitWrites(ctx, t, l.Node(2))

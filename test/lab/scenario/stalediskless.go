@@ -25,7 +25,8 @@ func staleDisklessReplica(ctx context.Context, t *testing.T, l *vm.Lab) {
 	noError(t, l.Node(3).PowerOn(ctx))
 	noError(t, l.Node(3).StartSatellite(ctx))
 	c.await(ctx, t, "the new data on node 3", func() (bool, string) {
-		out, err := l.Node(3).Shell(ctx, "drbdsetup status vol | grep -q '^  disk:UpToDate' && head -c 16M "+dev+" | sha256sum")
+		out, err := l.Node(3).
+			Shell(ctx, "drbdsetup status vol | grep -q '^  disk:UpToDate' && head -c 16M "+dev+" | sha256sum")
 		return err == nil && out == want+"\n", out
 	})
 	for _, n := range []int{3, 2} {

@@ -30,7 +30,8 @@ drbdadm adjust vol`
 
 // connectionCounts prints the number of established DRBD connections and, from the kernel log, the number of
 // times that one was lost.
-const connectionCounts = `drbdsetup status vol --verbose | grep -c connection:Connected; dmesg | grep -c 'vol n[0-9].*conn( Connected -> ' || true`
+const connectionCounts = `drbdsetup status vol --verbose | grep -c connection:Connected; ` +
+	`dmesg | grep -c 'vol n[0-9].*conn( Connected -> ' || true`
 
 // adoptFromLinstor uses `holdfast adopt` to take over a LINSTOR volume during writes, revert it, and take it
 // over again. No connection may be lost, nothing may be resynced, and the data must be intact.
@@ -42,7 +43,8 @@ func adoptFromLinstor(ctx context.Context, t *testing.T, l *vm.Lab) {
 
 	// A change that was made outside LINSTOR is reported and aborts the switch.
 	script(ctx, t, l.Node(3), "drbdsetup disk-options 1000 --read-balancing=round-robin")
-	out := script(ctx, t, l.Node(1), "! holdfast adopt switch --ssh labsh 2>&1 && systemctl is-active -q linstor-controller")
+	out := script(ctx, t, l.Node(1),
+		"! holdfast adopt switch --ssh labsh 2>&1 && systemctl is-active -q linstor-controller")
 	if !strings.Contains(out, "n2: no difference") || !strings.Contains(out, "drbdsetup disk-options 1000") {
 		t.Errorf("a switch with a difference on n3:\n%s", out)
 	}

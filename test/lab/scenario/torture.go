@@ -130,10 +130,16 @@ type heal = func(context.Context) error
 // tortureFaults lists the faults. Node 1 runs the controller and the S3 server, so its power and
 // its network stay on: anything else would be several faults at once.
 func (c cluster) tortureFaults(nodes []string) []torture.Fault {
-	fault := func(name string, effect torture.Effect, on []string, inject func(context.Context, *vm.Node) (heal, error)) torture.Fault {
-		return torture.Fault{Name: name, Effect: effect, Nodes: on, Inject: func(ctx context.Context, node string) (heal, error) {
-			return inject(ctx, c.nodeByName(cmp.Or(node, nodes[0])))
-		}}
+	fault := func(name string, effect torture.Effect, on []string,
+		inject func(context.Context, *vm.Node) (heal, error)) torture.Fault {
+		return torture.Fault{
+			Name:   name,
+			Effect: effect,
+			Nodes:  on,
+			Inject: func(ctx context.Context, node string) (heal, error) {
+				return inject(ctx, c.nodeByName(cmp.Or(node, nodes[0])))
+			},
+		}
 	}
 	return []torture.Fault{
 		fault("kill controller", torture.Unnoticed, nil, func(ctx context.Context, n *vm.Node) (heal, error) {

@@ -37,7 +37,8 @@ done`, minor))
 // shows this instead of a healthy replica.
 func quorumLossReported(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c := threeReplicas(ctx, t, l)
-	script(ctx, t, l.Node(1), "setsid sleep infinity <>"+c.device(ctx, t, l.Node(1), "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
+	script(ctx, t, l.Node(1),
+		"setsid sleep infinity <>"+c.device(ctx, t, l.Node(1), "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
 	l.Node(2).PowerOff()
 	l.Node(3).PowerOff()
 	c.await(ctx, t, "the quorum loss to be listed", func() (bool, string) {

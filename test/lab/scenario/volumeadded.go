@@ -46,7 +46,8 @@ func volumeAddedWhileIsolated(ctx context.Context, t *testing.T, l *vm.Lab) {
 	c.client(ctx, t, "resource", "create", "n3", "vol", "--drbd-diskless")
 	c.awaitDisks(ctx, t, "vol", "", upToDate, diskless)
 	user := l.Node(3)
-	script(ctx, t, user, "setsid sleep infinity <>"+c.device(ctx, t, user, "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
+	script(ctx, t, user,
+		"setsid sleep infinity <>"+c.device(ctx, t, user, "vol")+" >/dev/null 2>&1 & echo $! >/run/holder")
 	noError(t, l.Partition(ctx, 2, 3))
 	c.await(ctx, t, "the connection reported as lost by both nodes", func() (bool, string) {
 		out := c.client(ctx, t, "--no-color", "volume", "list")

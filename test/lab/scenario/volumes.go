@@ -57,7 +57,8 @@ func (c cluster) spawnUntilCut(ctx context.Context, t *testing.T, name string, c
 		_, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "resource-group", "spawn-resources", group, name, "100M")
 		ended <- err
 	}()
-	script(ctx, t, c.lab.Node(2), "for i in $(seq 600); do pgrep -x lvcreate >/dev/null && exit; lvs vg/"+name+"_00000 >/dev/null 2>&1 && exit; done; exit 1")
+	script(ctx, t, c.lab.Node(2), "for i in $(seq 600); do pgrep -x lvcreate >/dev/null && exit; lvs vg/"+name+
+		"_00000 >/dev/null 2>&1 && exit; done; exit 1")
 	cut()
 	t.Logf("the interrupted spawn returned: %v", <-ended)
 }
@@ -104,7 +105,8 @@ lvs --noheadings -o lv_uuid,lv_size,lv_tags other/vol_00000 vg/foreign_00000 vg/
 	c.spawn(ctx, t, "vol", "100M")
 	// On every node, a foreign volume has the name that Holdfast wants. Holdfast must report an error, in the
 	// response or in the resource's state, and must not adopt, resize or remove that volume.
-	out, err := l.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources", group, "taken", "100M")
+	out, err := l.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources", group,
+		"taken", "100M")
 	if !strings.Contains(fmt.Sprint(err, out), "vg/taken_00000") {
 		t.Errorf("spawning over a foreign volume returned %v %s; want the name of the volume", err, out)
 	}

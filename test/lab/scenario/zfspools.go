@@ -99,7 +99,8 @@ func (c cluster) createZpools(ctx context.Context, t *testing.T, setups []zfsSet
 		t.Errorf("a disk in use was accepted for a second pool:\n%s", out)
 	}
 	for _, p := range setups {
-		c.client(ctx, t, "resource-group", "create", "in-"+p.storage, "--place-count", "1", "--storage-pool", p.storage, "--layer-list", "storage")
+		c.client(ctx, t, "resource-group", "create", "in-"+p.storage, "--place-count", "1", "--storage-pool", p.storage,
+			"--layer-list", "storage")
 		c.client(ctx, t, "volume-group", "create", "in-"+p.storage)
 	}
 }
@@ -119,7 +120,8 @@ func (c cluster) plantForeignZvols(ctx context.Context, t *testing.T, setups []z
 			"zfs create -s -V 16M -o holdfast:uuid=aaaaaaaa-2222-4333-8444-555555555555 " + p.zpool + "/other_00000\n")
 		for _, name := range []string{"taken", "other"} {
 			text.WriteString(awaitLink(p.zpool+"/"+name+"_00000") +
-				"\ndd if=/dev/urandom of=/dev/zvol/" + p.zpool + "/" + name + "_00000 bs=1M count=16 oflag=direct status=none\n")
+				"\ndd if=/dev/urandom of=/dev/zvol/" + p.zpool + "/" + name +
+				"_00000 bs=1M count=16 oflag=direct status=none\n")
 		}
 		script(ctx, t, p.node, text.String())
 	}
@@ -145,7 +147,8 @@ func (c cluster) refuseForeignZvols(ctx context.Context, t *testing.T, setups []
 	t.Helper()
 	for _, p := range setups {
 		for _, name := range []string{"taken", "other"} {
-			out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources", "in-"+p.storage, name, "32M")
+			out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
+				"in-"+p.storage, name, "32M")
 			if !strings.Contains(fmt.Sprint(err, out), p.zpool+"/"+name+"_00000") {
 				t.Errorf("spawning over a foreign volume returned %v %s; want the name of the volume", err, out)
 			}
@@ -162,7 +165,8 @@ func (c cluster) growWithDeadSatellites(ctx context.Context, t *testing.T, setup
 		noError(t, p.node.KillDaemon(ctx, vm.BinarySatellite))
 	}
 	for _, p := range setups {
-		out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "volume-definition", "set-size", "on-"+p.storage, "0", "128M")
+		out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "volume-definition", "set-size",
+			"on-"+p.storage, "0", "128M")
 		t.Logf("resizing without a satellite returned: %v\n%s", err, out)
 	}
 	for _, p := range setups {
@@ -187,7 +191,8 @@ func (c cluster) checkCapacityLimits(ctx context.Context, t *testing.T, setups [
 	c.client(ctx, t, "storage-pool", "set-property", thin.node.Name(), thin.storage, "MaxOversubscriptionRatio", "2")
 	refused := func(p zfsSetup, size, why string) {
 		t.Helper()
-		out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources", "in-"+p.storage, "big", size)
+		out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
+			"in-"+p.storage, "big", size)
 		if err == nil || !strings.Contains(fmt.Sprint(err, out), why) {
 			t.Errorf("a volume of %s in pool %s: %v %s; want it refused because of %q", size, p.storage, err, out, why)
 		}
@@ -209,15 +214,18 @@ func (c cluster) checkCapacityLimits(ctx context.Context, t *testing.T, setups [
 func (c cluster) checkZpoolFaults(ctx context.Context, t *testing.T, setups []zfsSetup) {
 	t.Helper()
 	mirror, single := setups[0], setups[1]
-	lost := script(ctx, t, mirror.node, "zpool list -H -v -P -o name "+mirror.zpool+" | awk '/data2|vdc/ {print $1; exit}'")
+	lost := script(ctx, t, mirror.node,
+		"zpool list -H -v -P -o name "+mirror.zpool+" | awk '/data2|vdc/ {print $1; exit}'")
 	script(ctx, t, mirror.node, "zpool offline "+mirror.zpool+" "+lost)
 	c.spawnIn(ctx, t, mirror.storage, "degraded", "32M")
 	script(ctx, t, mirror.node, "zpool online "+mirror.zpool+" "+lost)
 	c.client(ctx, t, "resource-definition", "delete", "degraded")
 
 	script(ctx, t, single.node, "udevadm settle; zpool export "+single.zpool)
-	out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources", "in-"+single.storage, "away", "32M")
-	if !strings.Contains(fmt.Sprint(err, out), "zpool import") || !strings.Contains(fmt.Sprint(err, out), "'"+single.zpool+"'") {
+	out, err := c.lab.Node(1).Run(ctx, vm.BinaryClient, "--no-color", "resource-group", "spawn-resources",
+		"in-"+single.storage, "away", "32M")
+	if !strings.Contains(fmt.Sprint(err, out), "zpool import") ||
+		!strings.Contains(fmt.Sprint(err, out), "'"+single.zpool+"'") {
 		t.Errorf("with the pool exported, spawn returned %v %s; want the pool's name and 'zpool import'", err, out)
 	}
 	script(ctx, t, single.node, "zpool import "+single.zpool+"; "+awaitLink(single.volume()))
@@ -240,7 +248,8 @@ dd if=/dev/urandom of=/dev/zvol/`+kept+` bs=1M count=16 oflag=direct conv=fsync 
 zfs snapshot `+kept+`@mine
 head -c 16M /dev/zvol/`+kept+` | sha256sum`)
 		c.client(ctx, t, "resource-definition", "delete", "kept")
-		snapshot := script(ctx, t, p.node, "zfs list -H -t snapshot -o name -r "+p.zpool+" | grep /_deleted_kept_00000_")
+		snapshot := script(ctx, t, p.node,
+			"zfs list -H -t snapshot -o name -r "+p.zpool+" | grep /_deleted_kept_00000_")
 		got := script(ctx, t, p.node, "zfs clone "+snapshot+" "+p.zpool+"/look\n"+awaitLink(p.zpool+"/look")+`
 head -c 16M /dev/zvol/`+p.zpool+`/look | sha256sum
 zfs destroy `+p.zpool+`/look`)

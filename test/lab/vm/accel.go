@@ -142,5 +142,6 @@ func probe(ctx context.Context, a accel, img image, initrd string) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s, CPU %s: the guest did not reach user space within %s", a.Accel, a.CPU, probeTimeout)
 	}
-	return fmt.Errorf("%s, CPU %s: the guest did not reach user space: %w: %s", a.Accel, a.CPU, err, tail(errs.String(), 2))
+	return fmt.Errorf("%s, CPU %s: the guest did not reach user space: %w: %s",
+		a.Accel, a.CPU, err, tail(errs.String(), 2))
 }

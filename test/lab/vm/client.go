@@ -52,7 +52,13 @@ func (n *Node) RunInput(ctx context.Context, stdin string, argv ...string) (stri
 		return "", fmt.Errorf("%s: %s: %w", n.Name(), strings.Join(argv, " "), err)
 	}
 	if out.ExitCode != 0 {
-		return string(out.Stdout), &ExitError{Node: n.Name(), Argv: argv, Stdout: string(out.Stdout), Stderr: string(out.Stderr), Code: out.ExitCode}
+		return string(out.Stdout), &ExitError{
+			Node:   n.Name(),
+			Argv:   argv,
+			Stdout: string(out.Stdout),
+			Stderr: string(out.Stderr),
+			Code:   out.ExitCode,
+		}
 	}
 	return string(out.Stdout), nil
 }

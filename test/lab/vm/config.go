@@ -66,7 +66,8 @@ func (c *Config) check() error {
 		return err
 	}
 	if len(files) == 0 {
-		return errors.New("HOLDFAST_LAB_MODULES is " + c.ModulesDir + ", which contains no *.ko file; set it to a directory of kernel modules or unset it")
+		return errors.New("HOLDFAST_LAB_MODULES is " + c.ModulesDir +
+			", which contains no *.ko file; set it to a directory of kernel modules or unset it")
 	}
 	return nil
 }

@@ -24,7 +24,8 @@ var tools = []struct{ command, pkg string }{
 // available.
 func prepareHost(ctx context.Context, c Config) error {
 	if os.Geteuid() != 0 {
-		return errors.New("the VM lab must run as root to create a network namespace, bridges and TAP devices; use sudo make lab")
+		return errors.New("the VM lab must run as root to create a network namespace, bridges and TAP devices; " +
+			"use sudo make lab")
 	}
 	missing := missingPackages()
 	if len(missing) == 0 {
@@ -38,7 +39,8 @@ func prepareHost(ctx context.Context, c Config) error {
 	if _, err := run(ctx, "apt-get", "update"); err != nil {
 		return fmt.Errorf("install the lab's packages (to do so manually: %s): %w", advice, err)
 	}
-	args := append([]string{"DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--no-install-recommends"}, missing...)
+	args := append([]string{"DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--no-install-recommends"},
+		missing...)
 	if _, err := run(ctx, "env", args...); err != nil {
 		return fmt.Errorf("install the lab's packages (to do so manually: %s): %w", advice, err)
 	}

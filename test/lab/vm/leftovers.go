@@ -28,7 +28,8 @@ func lockCache(c Config) (*os.File, error) {
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		f.Close()
 		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%w: %s; wait for it to finish, or set HOLDFAST_LAB_CACHE to another directory", ErrRunning, c.CacheDir)
+			return nil, fmt.Errorf("%w: %s; wait for it to finish, or set HOLDFAST_LAB_CACHE to another directory",
+				ErrRunning, c.CacheDir)
 		}
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}

@@ -54,7 +54,8 @@ func (n netns) create(ctx context.Context) error {
 	fmt.Fprintln(&script, "link set lo up")
 	for _, nw := range allNetworks {
 		// The MAC address is fixed because restored VMs have it in their ARP cache.
-		fmt.Fprintf(&script, "link add %s address %s type bridge stp_state 0 forward_delay 0\n", nw.bridge(), nw.mac(hostNumber))
+		fmt.Fprintf(&script, "link add %s address %s type bridge stp_state 0 forward_delay 0\n",
+			nw.bridge(), nw.mac(hostNumber))
 		fmt.Fprintf(&script, "address add %s/24 dev %s\n", nw.Addr(hostNumber), nw.bridge())
 		fmt.Fprintf(&script, "link set %s up\n", nw.bridge())
 		for node := 1; node <= MaxNodes; node++ {

@@ -185,7 +185,8 @@ func (n *Node) awaitAgent(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%s: wait for the agent: %w; the console ends with:\n%s", n.Name(), context.Cause(ctx), n.ConsoleTail(20))
+			return fmt.Errorf("%s: wait for the agent: %w; the console ends with:\n%s",
+				n.Name(), context.Cause(ctx), n.ConsoleTail(20))
 		case <-tick.C:
 		}
 	}

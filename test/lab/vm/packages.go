@@ -33,7 +33,8 @@ func (l *Lab) PackageArchive(ctx context.Context, names ...string) (string, erro
 	}
 	status, err := l.Node(1).Get(ctx, "/var/lib/dpkg/status")
 	err = errors.Join(err, os.MkdirAll(work, 0o755), os.WriteFile(filepath.Join(work, "status"), status, 0o644),
-		os.WriteFile(filepath.Join(work, "sources.list"), []byte(strings.Join(sources(l.config.Mirror), "\n")+"\n"), 0o644))
+		os.WriteFile(filepath.Join(work, "sources.list"), []byte(strings.Join(sources(l.config.Mirror), "\n")+"\n"),
+			0o644))
 	if err == nil {
 		_, err = run(ctx, "sh", append([]string{"-c", packagesScript, "sh", archive, work}, names...)...)
 	}

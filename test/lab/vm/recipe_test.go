@@ -58,7 +58,8 @@ func TestModulesKeyFollowsNamesAndContents(t *testing.T) {
 func TestLoadOrder(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"modules.dep":     "net/virtio_net.ko: net/failover.ko virtio/virtio.ko virtio/ring.ko\nblk/virtio_blk.ko: virtio/virtio.ko virtio/ring.ko\nvirtio/virtio.ko: virtio/ring.ko\n",
+		"modules.dep": "net/virtio_net.ko: net/failover.ko virtio/virtio.ko virtio/ring.ko\nblk/virtio_blk.ko: " +
+			"virtio/virtio.ko virtio/ring.ko\nvirtio/virtio.ko: virtio/ring.ko\n",
 		"modules.builtin": "fs/ext4/ext4.ko\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {

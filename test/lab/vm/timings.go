@@ -36,7 +36,8 @@ func (l *Lab) Timings() string {
 		for _, d := range l.timings.taken[name] {
 			shortest, longest = min(shortest, d), max(longest, d)
 		}
-		fmt.Fprintf(&out, "%-30s %3d× %8.2fs … %.2fs\n", name, len(l.timings.taken[name]), shortest.Seconds(), longest.Seconds())
+		fmt.Fprintf(&out, "%-30s %3d× %8.2fs … %.2fs\n",
+			name, len(l.timings.taken[name]), shortest.Seconds(), longest.Seconds())
 	}
 	return out.String()
 }

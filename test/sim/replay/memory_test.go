@@ -15,7 +15,8 @@ type memory struct{ all []byte }
 const maxMemory = 1 << 30
 
 func reserve(_, max uint64) experimental.LinearMemory {
-	all, err := unix.Mmap(-1, 0, int(min(max, maxMemory)), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
+	all, err := unix.Mmap(-1, 0, int(min(max, maxMemory)), unix.PROT_READ|unix.PROT_WRITE,
+		unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {
 		panic("cannot reserve memory for an instance: " + err.Error())
 	}

@@ -16,10 +16,11 @@ import (
 )
 
 var (
-	runs       = flag.Int("runs", 300, "number of runs")
-	seed       = flag.Uint64("seed", 1, "seed of the first run")
-	chance     = flag.Uint64("chance", 0, "selects a different interleaving of concurrent events")
-	every      = flag.Uint64("every", 1, "run only every n-th seed; 2 selects only the replicated or only the unreplicated seeds")
+	runs   = flag.Int("runs", 300, "number of runs")
+	seed   = flag.Uint64("seed", 1, "seed of the first run")
+	chance = flag.Uint64("chance", 0, "selects a different interleaving of concurrent events")
+	every  = flag.Uint64("every", 1,
+		"run only every n-th seed; 2 selects only the replicated or only the unreplicated seeds")
 	replicated = flag.Bool("replicated", true, "use DRBD for every second seed, and LUKS below it for every sixth")
 	printLogs  = flag.Bool("log", false, "print the controller and satellite logs")
 	failures   = flag.Int("failures", 3, "stop after this many failures")

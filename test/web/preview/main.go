@@ -53,7 +53,12 @@ func populate(s *fixture.Fixture, many int) {
 	}
 	s.Remote()
 	keep := int32(2)
-	s.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "nightly", FullCron: "0 2 * * *", IncCron: "0 */6 * * *", KeepRemote: &keep})
+	s.Must("POST", "/v1/schedules", v1.Schedule{
+		ScheduleName: "nightly",
+		FullCron:     "0 2 * * *",
+		IncCron:      "0 */6 * * *",
+		KeepRemote:   &keep,
+	})
 	s.Must("PUT", "/v1/remotes/offsite/backups/schedule/nightly/enable", v1.BackupSchedule{RscName: "db-01"})
 	s.Must("POST", "/v1/remotes/offsite/backups", v1.BackupCreate{RscName: "db-01"})
 	s.Must("POST", "/v1/resource-definitions/mail/snapshots", v1.Snapshot{Name: "before-upgrade"})

@@ -19,7 +19,8 @@ const commandTimeout = 10 * time.Minute
 
 // Execute runs a command on this host; see hostio.Host.
 func Execute(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("%s did not finish within %s", c.Argv[0], commandTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("%s did not finish within %s",
+		c.Argv[0], commandTimeout))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
 	var stdout, stderr bytes.Buffer
@@ -41,5 +42,6 @@ func Run(ctx context.Context, argv ...string) error {
 		return err
 	}
 	output, _, _ := strings.Cut(string(r.Stderr)+string(r.Stdout), "\n\tat ")
-	return fmt.Errorf("%s exited with status %d: %.600s", filepath.Base(argv[0]), r.ExitCode, strings.Join(strings.Fields(output), " "))
+	return fmt.Errorf("%s exited with status %d: %.600s",
+		filepath.Base(argv[0]), r.ExitCode, strings.Join(strings.Fields(output), " "))
 }

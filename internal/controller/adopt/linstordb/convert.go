@@ -25,8 +25,10 @@ type Converted struct {
 
 func (conv *Converted) summary() string {
 	w := conv.World
-	return fmt.Sprintf("LINSTOR %s has %d nodes, %d storage pools, %d resource groups, %d resource definitions, %d resources, %d snapshots, %d remotes, %d schedules",
-		conv.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(), w.Snapshots.Len(), w.Remotes.Len(), w.Schedules.Len())
+	return fmt.Sprintf("LINSTOR %s has %d nodes, %d storage pools, %d resource groups, %d resource definitions, "+
+		"%d resources, %d snapshots, %d remotes, %d schedules",
+		conv.version, w.Nodes.Len(), w.Pools.Len(), w.Groups.Len(), w.Definitions.Len(), w.Resources.Len(),
+		w.Snapshots.Len(), w.Remotes.Len(), w.Schedules.Len())
 }
 
 // Print prints the object counts and the findings.
@@ -41,7 +43,8 @@ func (conv *Converted) Print(out io.Writer) {
 // Holdfast export.
 func IsExport(content []byte) bool {
 	head := content[:min(len(content), 4096)]
-	return bytes.Contains(head, []byte(`"linstor_version"`)) || !isJSON(head) && bytes.Contains(head, []byte("CREATE "))
+	return bytes.Contains(head, []byte(`"linstor_version"`)) ||
+		(!isJSON(head) && bytes.Contains(head, []byte("CREATE ")))
 }
 
 func isJSON(content []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(content), []byte("{")) }

@@ -91,7 +91,9 @@ func (d Databases) ImportLinstor(ctx context.Context) error {
 	backupPath := filepath.Join(d.Dir, "linstor-until-"+time.Now().UTC().Format("20060102T150405Z")+".json")
 	if err := runLinstorDatabase(ctx, "export-db", backupPath); err != nil {
 		// An interrupted import may have left the database unreadable.
-		fmt.Fprintf(d.Out, "The previous LINSTOR database cannot be backed up (%v); %s contains its state at the time of the switch\n", err, d.fromLinstorPath())
+		fmt.Fprintf(d.Out,
+			"The previous LINSTOR database cannot be backed up (%v); %s contains its state at the time of the switch\n",
+			err, d.fromLinstorPath())
 	} else {
 		fmt.Fprintf(d.Out, "The previous LINSTOR database was saved to %s\n", backupPath)
 	}

@@ -70,7 +70,8 @@ func LoadWorld(ctx context.Context, db dbadmin.Database, notes io.Writer) (*mode
 		bad = append(bad, b.Kind+" "+b.Key+": "+b.Reason)
 	}
 	if len(bad) > 0 {
-		return nil, apierror.New(v1.FailInvalidDbExportFile, "The database is damaged; nothing was written.").Because("%s", strings.Join(bad, "; ")).
+		return nil, apierror.New(v1.FailInvalidDbExportFile, "The database is damaged; nothing was written.").
+			Because("%s", strings.Join(bad, "; ")).
 			Fix("Run 'holdfast-controller db check'.")
 	}
 	return l.World, nil
@@ -97,7 +98,8 @@ func linstorKeyRecord(w *model.World, passphrase string) (*masterkey.Record, err
 func unlockMasterKey(r masterkey.Record, passphrase string) (masterkey.Key, error) {
 	key, err := masterkey.Unlock(r, passphrase)
 	if err != nil {
-		return key, apierror.New(v1.FailInvalidCryptPassphrase, "The master key cannot be unlocked; nothing was written.").Because("%v", err).
+		return key, apierror.New(v1.FailInvalidCryptPassphrase,
+			"The master key cannot be unlocked; nothing was written.").Because("%v", err).
 			Fix("Correct the master passphrase in MASTER_PASSPHRASE.").Wrap(err)
 	}
 	return key, nil

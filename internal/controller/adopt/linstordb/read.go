@@ -49,7 +49,8 @@ func Read(ctx context.Context, file, passphrase string) (_ *Converted, err error
 
 func unreadableError(cause error) error {
 	return apierror.New(v1.FailInvalidDbExportFile, "The LINSTOR database cannot be read.").Because("%v", cause).
-		Fix("Run this command as root on the LINSTOR controller host, or specify a file that 'linstor-database export-db FILE' wrote there.")
+		Fix("Run this command as root on the LINSTOR controller host, " +
+			"or specify a file that 'linstor-database export-db FILE' wrote there.")
 }
 
 // runLinstorDatabase runs LINSTOR's export and import tool.
@@ -77,7 +78,8 @@ func h2Script(ctx context.Context, content []byte) ([]byte, error) {
 		var firstErr error
 		// In both of LINSTOR's default configurations the password is public and equal to the user name.
 		for _, login := range []string{"linstor", ""} {
-			err := Run(ctx, "java", "-cp", linstorHome+"/lib/*", "org.h2.tools.Script", "-url", "jdbc:h2:"+file, "-user", login, "-password", login, "-script", file)
+			err := Run(ctx, "java", "-cp", linstorHome+"/lib/*", "org.h2.tools.Script", "-url", "jdbc:h2:"+file,
+				"-user", login, "-password", login, "-script", file)
 			if err == nil {
 				return nil
 			}

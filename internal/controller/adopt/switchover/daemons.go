@@ -37,7 +37,8 @@ const (
 
 // resetSatellite makes a stopped satellite discard its cluster membership and its instructions, which would
 // be stale at its next start.
-const resetSatellite = `rm -f /var/lib/holdfast-satellite/wanted.json && { test ! -e ` + binaryDir + satellite + ` || ` + binaryDir + satellite + ` leave; }`
+const resetSatellite = `rm -f /var/lib/holdfast-satellite/wanted.json && { test ! -e ` + binaryDir + satellite +
+	` || ` + binaryDir + satellite + ` leave; }`
 
 func startUnit(unit string) string { return "systemctl enable -q --now " + unit }
 
@@ -74,7 +75,8 @@ func (s *Switchover) install(name string) nodeFunc {
 		if err != nil {
 			return fmt.Errorf("cannot read the systemd unit: %w", err)
 		}
-		_, err = s.shell(ctx, n, writeFileScript(unitDir+name+".service", unit, "644", "true")+" && systemctl daemon-reload", unit)
+		_, err = s.shell(ctx, n,
+			writeFileScript(unitDir+name+".service", unit, "644", "true")+" && systemctl daemon-reload", unit)
 		return err
 	}
 }
@@ -82,6 +84,7 @@ func (s *Switchover) install(name string) nodeFunc {
 // writeFileScript returns a script that writes its input to path, provided that the input is complete and
 // check succeeds.
 func writeFileScript(path string, content []byte, mode, check string) string {
-	return fmt.Sprintf(`cat >%[1]s.new && test "$(wc -c <%[1]s.new)" = %[2]d && chmod %[3]s %[1]s.new && %[4]s && sync %[1]s.new && mv %[1]s.new %[1]s`,
+	return fmt.Sprintf(`cat >%[1]s.new && test "$(wc -c <%[1]s.new)" = %[2]d && chmod %[3]s %[1]s.new && %[4]s && `+
+		`sync %[1]s.new && mv %[1]s.new %[1]s`,
 		path, len(content), mode, check)
 }

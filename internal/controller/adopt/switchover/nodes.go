@@ -28,7 +28,9 @@ type node struct {
 func (s *Switchover) nodesOf(w *model.World) ([]node, error) {
 	for _, name := range s.Without {
 		if _, ok := w.Nodes.Get(name); !ok {
-			return nil, apierror.New(v1.FailNotFoundNode, "Option --without names the node %q, which is not in the cluster.", name).Fix("See 'linstor node list'.")
+			return nil, apierror.New(v1.FailNotFoundNode,
+				"Option --without names the node %q, which is not in the cluster.", name).
+				Fix("See 'linstor node list'.")
 		}
 	}
 	var out []node
@@ -81,7 +83,8 @@ func (s *Switchover) onLocalHost(description string, fn nodeFunc) func(context.C
 	return func(ctx context.Context) error {
 		s.printOnce("%s", description)
 		if err := fn(ctx, node{}); err != nil {
-			return apierror.New(v1.FailUnknownError, "%s failed.", description).Because("%v", err).Fix("Fix the problem on this host and run the command again.")
+			return apierror.New(v1.FailUnknownError, "%s failed.", description).Because("%v", err).
+				Fix("Fix the problem on this host and run the command again.")
 		}
 		return nil
 	}
@@ -112,7 +115,8 @@ func (s *Switchover) onNodes(nodes []node, description string, fn nodeFunc) func
 			}
 		}
 		return apierror.New(v1.FailNotConnected, "%s failed.", description).Because("%s", strings.Join(causes, "; ")).
-			Fix("Fix the problem and run the command again. '%s ADDRESS' must work without a password. Use --without NODE to skip an offline node for now.",
+			Fix("Fix the problem and run the command again. '%s ADDRESS' must work without a password. "+
+				"Use --without NODE to skip an offline node for now.",
 				strings.Join(s.SSH, " "))
 	}
 }

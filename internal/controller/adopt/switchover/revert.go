@@ -24,8 +24,10 @@ func (s *Switchover) Revert(ctx context.Context) error {
 		nodes, err = s.exportForLinstor(ctx)
 		return err
 	}
-	err = runSteps(ctx, s.onLocalHost("Checking for the LINSTOR controller", s.script(checkControllerPackage+"\n"+checkLinstorStopped)), export, s.enter(Reverting),
-		s.onLocalHost("Stopping the Holdfast controller", s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))),
+	err = runSteps(ctx, s.onLocalHost("Checking for the LINSTOR controller",
+		s.script(checkControllerPackage+"\n"+checkLinstorStopped)), export, s.enter(Reverting),
+		s.onLocalHost("Stopping the Holdfast controller",
+			s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))),
 		// Export again, because the controller acknowledged changes until it stopped.
 		export, s.Databases.ImportLinstor)
 	if err != nil {
@@ -56,12 +58,16 @@ func (s *Switchover) restore(ctx context.Context, nodes []node) error {
 		return err
 	}
 	err := errors.Join(
-		s.onNodes(nodes, "Replacing the Holdfast satellites with LINSTOR satellites", s.script(stopUnit(satellite)+" && "+resetSatellite+" && "+startUnit("linstor-satellite")))(ctx),
-		s.onLocalHost("Starting the LINSTOR controller", s.script(stopUnit(controller)+" && "+startUnit("linstor-controller")))(ctx))
+		s.onNodes(nodes, "Replacing the Holdfast satellites with LINSTOR satellites",
+			s.script(stopUnit(satellite)+" && "+resetSatellite+" && "+startUnit("linstor-satellite")))(ctx),
+		s.onLocalHost("Starting the LINSTOR controller",
+			s.script(stopUnit(controller)+" && "+startUnit("linstor-controller")))(ctx))
 	if err != nil {
 		return err
 	}
-	if remaining := slices.DeleteFunc(slices.Clone(nodes), func(n node) bool { return !s.isSkipped(n) }); len(remaining) > 0 {
+	if remaining := slices.DeleteFunc(slices.Clone(nodes), func(n node) bool {
+		return !s.isSkipped(n)
+	}); len(remaining) > 0 {
 		return s.enter(Restoring, remaining...)(ctx)
 	}
 	return s.enter(Linstor)(ctx)

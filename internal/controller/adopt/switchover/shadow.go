@@ -24,10 +24,11 @@ func (s *Switchover) Shadow(ctx context.Context, c Cluster) error {
 
 func (s *Switchover) shadow(ctx context.Context, c Cluster, nodes []node) error {
 	responses := make([]*link.PlanResponse, len(nodes))
-	err := s.onNodes(nodes, "Comparing devices and DRBD with the database", func(ctx context.Context, n node) (err error) {
-		responses[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
-		return err
-	})(ctx)
+	err := s.onNodes(nodes, "Comparing devices and DRBD with the database",
+		func(ctx context.Context, n node) (err error) {
+			responses[slices.Index(nodes, n)], err = s.compare(ctx, n, desired.Node(c.World, n.Name, link.Fence{}))
+			return err
+		})(ctx)
 	differences := 0
 	for i, n := range nodes {
 		differences += s.printDifferences(n, responses[i])
@@ -69,7 +70,8 @@ func (s *Switchover) printDifferences(n node, response *link.PlanResponse) int {
 	for _, step := range response.Steps {
 		switch p := step.Problem; {
 		case p != nil:
-			s.printOnce("  %s: %s: %s\n      %s", n.Name, step.Resource, strings.TrimSpace(p.Message+" "+p.Cause), p.Correction)
+			s.printOnce("  %s: %s: %s\n      %s",
+				n.Name, step.Resource, strings.TrimSpace(p.Message+" "+p.Cause), p.Correction)
 		case step.Command == "":
 			s.printOnce("  %s: %s would wait: %s", n.Name, step.Resource, step.Reason)
 		default:

@@ -34,14 +34,20 @@ const (
 
 // Explain describes a stage and how to proceed from it. It returns "" for an unknown stage.
 func (s Stage) Explain() string {
-	const nextSteps = " Volumes remain available. Run 'holdfast adopt switch' to move to Holdfast, or 'holdfast adopt revert' to return to LINSTOR."
+	const nextSteps = " Volumes remain available. Run 'holdfast adopt switch' to move to Holdfast, " +
+		"or 'holdfast adopt revert' to return to LINSTOR."
 	return map[Stage]string{
-		Linstor:    "LINSTOR manages the cluster, unless it was migrated manually. 'holdfast adopt shadow' compares the nodes, and 'holdfast adopt switch' migrates to Holdfast.",
-		Switching:  "The switch is incomplete. The LINSTOR database is authoritative, and Holdfast has not changed any volume." + nextSteps,
-		Confirming: "The switch is incomplete. The Holdfast database is authoritative, and the controller may be in safe mode." + nextSteps,
-		Holdfast:   "Holdfast manages the cluster. 'holdfast adopt revert' returns it to LINSTOR.",
-		Reverting:  "The revert is incomplete. The Holdfast database is authoritative, so do not start LINSTOR manually." + nextSteps,
-		Restoring:  "The revert is incomplete. The LINSTOR database is authoritative, but not all LINSTOR daemons have been started." + nextSteps,
+		Linstor: "LINSTOR manages the cluster, unless it was migrated manually. " +
+			"'holdfast adopt shadow' compares the nodes, and 'holdfast adopt switch' migrates to Holdfast.",
+		Switching: "The switch is incomplete. The LINSTOR database is authoritative, " +
+			"and Holdfast has not changed any volume." + nextSteps,
+		Confirming: "The switch is incomplete. The Holdfast database is authoritative, " +
+			"and the controller may be in safe mode." + nextSteps,
+		Holdfast: "Holdfast manages the cluster. 'holdfast adopt revert' returns it to LINSTOR.",
+		Reverting: "The revert is incomplete. The Holdfast database is authoritative, " +
+			"so do not start LINSTOR manually." + nextSteps,
+		Restoring: "The revert is incomplete. The LINSTOR database is authoritative, " +
+			"but not all LINSTOR daemons have been started." + nextSteps,
 	}[s]
 }
 
@@ -70,8 +76,10 @@ func (s *Switchover) readCheckpoint() (c checkpoint, err error) {
 		err = fmt.Errorf("field 'stage' is %q", c.Stage)
 	}
 	if err != nil {
-		return c, apierror.New(v1.FailInvalidRequest, "Cannot determine which database is authoritative: %s cannot be read.", s.Checkpoint).Because("%v", err).
-			Fix(`Run this command as root. If the file is damaged, replace its contents with {"stage":"holdfast"} if the Holdfast controller was the last to manage the nodes, or with {"stage":"switching"} otherwise.`)
+		return c, apierror.New(v1.FailInvalidRequest,
+			"Cannot determine which database is authoritative: %s cannot be read.", s.Checkpoint).Because("%v", err).
+			Fix(`Run this command as root. If the file is damaged, replace its contents with {"stage":"holdfast"} if ` +
+				`the Holdfast controller was the last to manage the nodes, or with {"stage":"switching"} otherwise.`)
 	}
 	return c, nil
 }

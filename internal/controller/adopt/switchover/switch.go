@@ -15,7 +15,8 @@ func (s *Switchover) Switch(ctx context.Context) error {
 	}
 	switch current.Stage {
 	case Linstor:
-		if err := s.onLocalHost("Checking this host", s.script(checkLinstorActive+"\n"+checkNoReactor))(ctx); err != nil {
+		if err := s.onLocalHost("Checking this host",
+			s.script(checkLinstorActive+"\n"+checkNoReactor))(ctx); err != nil {
 			return err
 		}
 		return s.migrate(ctx, nil)
@@ -35,7 +36,9 @@ func (s *Switchover) Switch(ctx context.Context) error {
 		return err
 	}
 	if current.Stage == Holdfast {
-		remaining := slices.DeleteFunc(nodes, func(n node) bool { return s.isSkipped(n) || s.isRunning(ctx, n, satellite) })
+		remaining := slices.DeleteFunc(nodes, func(n node) bool {
+			return s.isSkipped(n) || s.isRunning(ctx, n, satellite)
+		})
 		if err := s.checkNodes(ctx, Cluster{World: c.World}, remaining); err != nil {
 			return err
 		}
@@ -47,7 +50,8 @@ func (s *Switchover) Switch(ctx context.Context) error {
 // migrate performs a complete switch. The touched nodes may already be running a Holdfast satellite.
 func (s *Switchover) migrate(ctx context.Context, touched []node) error {
 	err := runSteps(ctx, s.enter(Switching, touched...),
-		s.onLocalHost("Stopping the LINSTOR controller", s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))))
+		s.onLocalHost("Stopping the LINSTOR controller",
+			s.script(stopUnit(controller)+" && "+stopUnit("linstor-controller"))))
 	if err != nil {
 		return err
 	}
@@ -92,7 +96,8 @@ func (s *Switchover) isRunning(ctx context.Context, n node, unit string) bool {
 func (s *Switchover) startHoldfast(nodes []node) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return runSteps(ctx,
-			s.onNodes(nodes, "Replacing the LINSTOR satellites with Holdfast satellites", s.replace("linstor-satellite", satellite)),
+			s.onNodes(nodes, "Replacing the LINSTOR satellites with Holdfast satellites",
+				s.replace("linstor-satellite", satellite)),
 			s.onLocalHost("Starting the Holdfast controller", s.replace("linstor-controller", controller)))
 	}
 }

@@ -42,13 +42,26 @@ var (
 )
 
 func newLinstorCluster(t *testing.T) (*fakeHosts, *Switchover) {
-	h := &fakeHosts{t: t, active: map[string]bool{controllerHost + " linstor-controller": true}, database: map[string]int{}, opsLeft: -1, stdout: "{}"}
+	h := &fakeHosts{
+		t:        t,
+		active:   map[string]bool{controllerHost + " linstor-controller": true},
+		database: map[string]int{},
+		opsLeft:  -1,
+		stdout:   "{}",
+	}
 	for _, a := range addresses {
 		h.active[a+" linstor-satellite"] = true
 	}
-	return h, &Switchover{Run: h.run, SSH: []string{"ssh"}, IsLocal: func(a string) bool { return a == controllerHost }, Databases: h, Out: io.Discard,
-		ReadBinary: func(string) ([]byte, error) { return nil, nil }, Checkpoint: filepath.Join(t.TempDir(), "checkpoint"),
-		Confirm: func(context.Context, bool) error { return h.do(func() { h.safeMode = false }) }}
+	return h, &Switchover{
+		Run:        h.run,
+		SSH:        []string{"ssh"},
+		IsLocal:    func(a string) bool { return a == controllerHost },
+		Databases:  h,
+		Out:        io.Discard,
+		ReadBinary: func(string) ([]byte, error) { return nil, nil },
+		Checkpoint: filepath.Join(t.TempDir(), "checkpoint"),
+		Confirm:    func(context.Context, bool) error { return h.do(func() { h.safeMode = false }) },
+	}
 }
 
 // do performs an operation. The last operation before the kill takes effect, but its result is lost.
@@ -62,7 +75,8 @@ func (h *fakeHosts) do(operation func()) error {
 	for _, product := range []string{"linstor", "holdfast"} {
 		if h.active[controllerHost+" "+product+"-controller"] {
 			if h.database[product] != h.acknowledged {
-				h.t.Errorf("%s is running with %d of %d acknowledged changes", product, h.database[product], h.acknowledged)
+				h.t.Errorf("%s is running with %d of %d acknowledged changes",
+					product, h.database[product], h.acknowledged)
 			}
 			h.acknowledged++
 			h.database[product]++
@@ -90,7 +104,8 @@ func (h *fakeHosts) run(_ context.Context, c hostio.Cmd) (r hostio.Result, err e
 		}
 	}
 	err = h.do(func() {
-		if units, ok := strings.CutPrefix(script, "systemctl is-active -q "); ok && !h.active[host+" "+strings.Fields(units)[0]] {
+		if units, ok := strings.CutPrefix(script, "systemctl is-active -q "); ok &&
+			!h.active[host+" "+strings.Fields(units)[0]] {
 			r.ExitCode = 3
 		}
 		r.Stdout = []byte(h.stdout)
@@ -101,7 +116,11 @@ func (h *fakeHosts) run(_ context.Context, c hostio.Cmd) (r hostio.Result, err e
 func (h *fakeHosts) cluster() Cluster {
 	tx := model.NewWorld().Begin(model.Env{})
 	for i, a := range addresses {
-		tx.PutNode(&model.Node{Name: fmt.Sprint("n", i+1), Type: model.NodeSatellite, Interfaces: []model.NetInterface{{Address: a}}})
+		tx.PutNode(&model.Node{
+			Name:       fmt.Sprint("n", i+1),
+			Type:       model.NodeSatellite,
+			Interfaces: []model.NetInterface{{Address: a}},
+		})
 	}
 	return Cluster{World: tx.Commit(1), Findings: h.findings}
 }
@@ -140,7 +159,10 @@ func (h *fakeHosts) assertManagedBy(s *Switchover, product Stage) {
 // TestInterruptedAtEveryStep kills a switch or revert at every step and checks that both commands then lead
 // to a healthy cluster with every acknowledged change.
 func TestInterruptedAtEveryStep(t *testing.T) {
-	for product, finish := range map[Stage]func(*Switchover, context.Context) error{Holdfast: (*Switchover).Switch, Linstor: (*Switchover).Revert} {
+	for product, finish := range map[Stage]func(*Switchover, context.Context) error{
+		Holdfast: (*Switchover).Switch,
+		Linstor:  (*Switchover).Revert,
+	} {
 		for step, completed := 1, false; !completed; step++ {
 			h, s := newLinstorCluster(t)
 			h.opsLeft = step
@@ -164,11 +186,17 @@ func TestRejectedSwitch(t *testing.T) {
 		setup           func(*fakeHosts, *Switchover)
 		stageWithAccept Stage
 	}{
-		"need a decision: 3": {func(h *fakeHosts, _ *Switchover) { h.stdout = `{"steps":[{"command":"drbdsetup detach 7"}]}` }, Holdfast},
-		"need a decision: 1": {func(h *fakeHosts, _ *Switchover) { h.findings = []adopt.Finding{{Remedy: "Let LINSTOR finish."}} }, Holdfast},
-		"a cache":            {func(h *fakeHosts, _ *Switchover) { h.findings = []adopt.Finding{{Reason: "a cache", Blocking: true}} }, Linstor},
-		"node n3: ssh":       {func(h *fakeHosts, _ *Switchover) { h.offline = addresses[2] }, Linstor},
-		`the node "n9"`:      {func(_ *fakeHosts, s *Switchover) { s.Without = []string{"n9"} }, Linstor},
+		"need a decision: 3": {func(h *fakeHosts, _ *Switchover) {
+			h.stdout = `{"steps":[{"command":"drbdsetup detach 7"}]}`
+		}, Holdfast},
+		"need a decision: 1": {func(h *fakeHosts, _ *Switchover) {
+			h.findings = []adopt.Finding{{Remedy: "Let LINSTOR finish."}}
+		}, Holdfast},
+		"a cache": {func(h *fakeHosts, _ *Switchover) {
+			h.findings = []adopt.Finding{{Reason: "a cache", Blocking: true}}
+		}, Linstor},
+		"node n3: ssh":  {func(h *fakeHosts, _ *Switchover) { h.offline = addresses[2] }, Linstor},
+		`the node "n9"`: {func(_ *fakeHosts, s *Switchover) { s.Without = []string{"n9"} }, Linstor},
 	} {
 		h, s := newLinstorCluster(t)
 		c.setup(h, s)

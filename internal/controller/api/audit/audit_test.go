@@ -12,15 +12,20 @@ import (
 func TestSecretsAreMasked(t *testing.T) {
 	for _, tt := range []struct{ path, body, want string }{
 		{"/v1/nodes", `{"name":"alpha"}`, `{"name":"alpha"}`},
-		{"/v1/nodes", `{"satellite_encryption_type":"SSL","Aux/db-pwd":"hush"}`, `{"Aux/db-pwd":"********","satellite_encryption_type":"SSL"}`},
+		{"/v1/nodes", `{"satellite_encryption_type":"SSL","Aux/db-pwd":"hush"}`,
+			`{"Aux/db-pwd":"********","satellite_encryption_type":"SSL"}`},
 		{"/v1/nodes", "", ""},
 		{"/v1/nodes", `{"name":`, `"not shown"`},
 		{"/v1/encryption/passphrase", `"hush"`, `"********"`},
 		{"/v1/encryption/passphrase", `{"new_passphrase":"hush"}`, `{"new_passphrase":"********"}`},
-		{"/v1/remotes/s3", `{"access_key":"hush","bucket":"b","secret_key":"hush"}`, `{"access_key":"********","bucket":"b","secret_key":"********"}`},
+		{"/v1/remotes/s3", `{"access_key":"hush","bucket":"b","secret_key":"hush"}`,
+			`{"access_key":"********","bucket":"b","secret_key":"********"}`},
 		{"/v1/key-value-store/x", `{"override_props":{"a":"hush"}}`, `{"override_props":{"a":"********"}}`},
-		{"/v1/resource-definitions/x", `{"override_props":{"Aux/chap-user":"hush","DrbdOptions/Net/shared-secret":"hush","Aux/n":"1"},"volume_passphrases":["hush"]}`,
-			`{"override_props":{"Aux/chap-user":"********","Aux/n":"1","DrbdOptions/Net/shared-secret":"********"},"volume_passphrases":["********"]}`},
+		{"/v1/resource-definitions/x",
+			`{"override_props":{"Aux/chap-user":"hush","DrbdOptions/Net/shared-secret":"hush","Aux/n":"1"},` +
+				`"volume_passphrases":["hush"]}`,
+			`{"override_props":{"Aux/chap-user":"********","Aux/n":"1","DrbdOptions/Net/shared-secret":"********"},` +
+				`"volume_passphrases":["********"]}`},
 	} {
 		if got := string(Mask(tt.path, []byte(tt.body))); got != tt.want {
 			t.Errorf("Mask(%s, %s) = %s, want %s", tt.path, tt.body, got, tt.want)

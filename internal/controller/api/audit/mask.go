@@ -18,7 +18,8 @@ func Mask(path string, body []byte) json.RawMessage {
 		return json.RawMessage(`"not shown"`)
 	}
 	// Plugins store arbitrary data in the key-value stores, and external files contain entire configurations.
-	maskAll := strings.Contains(path, "/key-value-store/") || strings.Contains(path, "/files/") || strings.Contains(path, "/passphrase")
+	maskAll := strings.Contains(path, "/key-value-store/") || strings.Contains(path, "/files/") ||
+		strings.Contains(path, "/passphrase")
 	out, err := json.Marshal(redact.Value(v, maskAll))
 	if err != nil {
 		return json.RawMessage(`"not shown"`)

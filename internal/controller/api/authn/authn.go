@@ -172,7 +172,8 @@ func certificateName(r *http.Request) (string, bool) {
 func (a *Authenticator) verifyToken(text, from string) (authz.Principal, error) {
 	t, ok := a.world().TokenOf(authz.HashToken(text))
 	if !ok || !t.Valid(a.now()) {
-		return authz.Principal{}, authz.Unauthenticated("the token is not valid: it was revoked, has expired, or belongs to another cluster")
+		return authz.Principal{}, authz.Unauthenticated("the token is not valid: it was revoked, has expired, " +
+			"or belongs to another cluster")
 	}
 	if t.Address != "" && !sameAddress(t.Address, from) {
 		return authz.Principal{}, authz.Unauthenticated("the token may only be used from " + t.Address)

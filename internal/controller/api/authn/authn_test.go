@@ -19,30 +19,44 @@ import (
 // TestCrossOriginRequestsAreRejected covers a web page that sends requests through the browser of an
 // administrator.
 func TestCrossOriginRequestsAreRejected(t *testing.T) {
-	d, err := authn.New(authn.Config{Mode: authz.Open, Origins: []string{"https://gui.example"}, Hosts: []string{"Storage.example"}}, model.NewWorld, time.Now)
+	d, err := authn.New(authn.Config{
+		Mode:    authz.Open,
+		Origins: []string{"https://gui.example"},
+		Hosts:   []string{"Storage.example"},
+	}, model.NewWorld, time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	const json, form, browser = "Content-Type: application/json", "Content-Type: application/x-www-form-urlencoded", "Accept-Language: en"
+	const json, form, browser = "Content-Type: application/json", "Content-Type: application/x-www-form-urlencoded",
+		"Accept-Language: en"
 	tests := map[string]struct {
 		method, host string
 		headers      []string
 		want         int
 	}{
-		"cross-origin text":               {"POST", "10.0.0.1:3370", []string{"Content-Type: text/plain", browser, "Origin: https://evil.example"}, 403},
-		"cross-origin JSON":               {"POST", "10.0.0.1:3370", []string{json, browser, "Origin: https://evil.example"}, 403},
-		"no content type, modern browser": {"POST", "localhost:3370", []string{browser, "Sec-Fetch-Site: cross-site"}, 403},
-		"page on another port":            {"DELETE", "localhost:3370", []string{json, browser, "Origin: http://localhost:8080"}, 403},
-		"DNS rebinding":                   {"POST", "evil.example:3370", []string{json, browser, "Origin: http://evil.example:3370"}, 403},
-		"DNS rebinding, read only":        {"GET", "evil.example:3370", []string{browser}, 403},
-		"form without an origin":          {"POST", "10.0.0.1:3370", []string{form, browser}, 415},
-		"same origin":                     {"POST", "[fd00::1]:3370", []string{json, browser, "Origin: http://[fd00::1]:3370"}, 0},
-		"allowed origin":                  {"POST", "10.0.0.1:3370", []string{json, browser, "Origin: https://gui.example"}, 0},
-		"allowed host name":               {"GET", "storage.example:3370", []string{browser}, 0},
-		"python client":                   {"POST", "any.example", []string{"User-Agent: PythonLinstor/1.27.0 (API1.0.4)"}, 0},
-		"golinstor":                       {"POST", "linstor-controller.piraeus.svc", []string{json, "Accept: application/json"}, 0},
-		"curl -d":                         {"POST", "alpha:3370", []string{form, "User-Agent: curl/8"}, 0},
-		"curl with another type":          {"POST", "alpha:3370", []string{"Content-Type: text/plain"}, 415},
+		"cross-origin text": {"POST", "10.0.0.1:3370",
+			[]string{"Content-Type: text/plain", browser, "Origin: https://evil.example"}, 403},
+		"cross-origin JSON": {"POST", "10.0.0.1:3370",
+			[]string{json, browser, "Origin: https://evil.example"}, 403},
+		"no content type, modern browser": {"POST", "localhost:3370",
+			[]string{browser, "Sec-Fetch-Site: cross-site"}, 403},
+		"page on another port": {"DELETE", "localhost:3370",
+			[]string{json, browser, "Origin: http://localhost:8080"}, 403},
+		"DNS rebinding": {"POST", "evil.example:3370",
+			[]string{json, browser, "Origin: http://evil.example:3370"}, 403},
+		"DNS rebinding, read only": {"GET", "evil.example:3370", []string{browser}, 403},
+		"form without an origin":   {"POST", "10.0.0.1:3370", []string{form, browser}, 415},
+		"same origin": {"POST", "[fd00::1]:3370",
+			[]string{json, browser, "Origin: http://[fd00::1]:3370"}, 0},
+		"allowed origin": {"POST", "10.0.0.1:3370",
+			[]string{json, browser, "Origin: https://gui.example"}, 0},
+		"allowed host name": {"GET", "storage.example:3370", []string{browser}, 0},
+		"python client": {"POST", "any.example",
+			[]string{"User-Agent: PythonLinstor/1.27.0 (API1.0.4)"}, 0},
+		"golinstor": {"POST", "linstor-controller.piraeus.svc",
+			[]string{json, "Accept: application/json"}, 0},
+		"curl -d":                {"POST", "alpha:3370", []string{form, "User-Agent: curl/8"}, 0},
+		"curl with another type": {"POST", "alpha:3370", []string{"Content-Type: text/plain"}, 415},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -109,7 +123,9 @@ func TestCertificateWithToken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d, err := authn.New(authn.Config{Mode: tt.mode, Grants: []authz.Grant{grant}}, func() *model.World { return tx.World }, time.Now)
+		d, err := authn.New(authn.Config{Mode: tt.mode, Grants: []authz.Grant{grant}}, func() *model.World {
+			return tx.World
+		}, time.Now)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,12 @@ type cacheEntry struct {
 }
 
 func newCachingDirectory(d Directory, now func() time.Time) *cachingDirectory {
-	m := &cachingDirectory{Directory: d, now: now, key: make([]byte, sha256.Size), entries: map[[sha256.Size]byte]cacheEntry{}}
+	m := &cachingDirectory{
+		Directory: d,
+		now:       now,
+		key:       make([]byte, sha256.Size),
+		entries:   map[[sha256.Size]byte]cacheEntry{},
+	}
 	// crypto/rand never fails on Linux.
 	_, _ = rand.Read(m.key)
 	return m

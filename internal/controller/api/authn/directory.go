@@ -16,7 +16,9 @@ func directoryError(err error) error {
 	if errors.Is(err, ErrInvalidCredentials) {
 		return authz.Unauthenticated(ErrInvalidCredentials.Error())
 	}
-	return apierror.New(v1.FailAccessDeniedCommand, "Cannot verify your credentials.").Because("the user directory returned an error: %v", err).
-		Fix("Try again, and check the [ldap] section of the controller's linstor.toml. Tokens work without the directory.").
+	return apierror.New(v1.FailAccessDeniedCommand, "Cannot verify your credentials.").
+		Because("the user directory returned an error: %v", err).
+		Fix("Try again, and check the [ldap] section of the controller's linstor.toml. " +
+			"Tokens work without the directory.").
 		WithStatus(http.StatusServiceUnavailable).Wrap(err)
 }

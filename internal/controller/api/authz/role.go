@@ -28,7 +28,13 @@ const (
 )
 
 // roleNames maps each role to its name in configuration files and on the command line.
-var roleNames = map[Role]string{Reader: "reader", PoolCreator: "pool-creator", Operator: "operator", Provisioner: "provisioner", Administrator: "administrator"}
+var roleNames = map[Role]string{
+	Reader:        "reader",
+	PoolCreator:   "pool-creator",
+	Operator:      "operator",
+	Provisioner:   "provisioner",
+	Administrator: "administrator",
+}
 
 // String returns the name of the role.
 func (r Role) String() string {

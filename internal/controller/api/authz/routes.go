@@ -314,7 +314,8 @@ func IsPublic(route string) bool { return requiredLevel(route) == public }
 // IsMutating reports whether a route changes state and therefore belongs in the audit log. This includes the
 // SOS report routes, for which LINSTOR's API uses GET.
 func IsMutating(route string) bool {
-	return requiredLevel(route) < reader && (!strings.HasPrefix(route, "GET ") || strings.HasPrefix(route, "GET /v1/sos-report"))
+	return requiredLevel(route) < reader &&
+		(!strings.HasPrefix(route, "GET ") || strings.HasPrefix(route, "GET /v1/sos-report"))
 }
 
 // Routes returns all routes in the route table.

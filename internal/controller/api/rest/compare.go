@@ -35,7 +35,8 @@ func (s *Server) rejectIfUnreachable(w http.ResponseWriter, r *http.Request, mas
 		return false
 	}
 	s.fail(w, r, apierror.New(v1.FailNotConnected, "The controller remains in safe mode.").
-		Because("the changes on %s are unknown because the satellites cannot be reached", strings.Join(unreachableNodes, ", ")).
+		Because("the changes on %s are unknown because the satellites cannot be reached",
+			strings.Join(unreachableNodes, ", ")).
 		Fix("Start the satellites and compare again, or confirm without them by using '--ignore-unreachable'."), mask)
 	return true
 }
@@ -46,7 +47,8 @@ func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskModify
 	switch reason := s.cfg.Engine.World().ControllerStatus().SafeModeReason; {
 	case reason == "":
-		s.respondDone(w, r, mask, apicall.Info(v1.WarnNoEffect, "The controller is not in safe mode; nothing was changed."))
+		s.respondDone(w, r, mask,
+			apicall.Info(v1.WarnNoEffect, "The controller is not in safe mode; nothing was changed."))
 	case r.URL.Query().Get("ignore_unreachable") != "true" && s.rejectIfUnreachable(w, r, mask):
 	case isDryRun(r):
 		s.respondDone(w, r, mask, apicall.Info(v1.Modified, "The controller would leave safe mode."))
@@ -55,6 +57,7 @@ func (s *Server) leaveSafeMode(w http.ResponseWriter, r *http.Request) {
 			s.fail(w, r, err, mask)
 			return
 		}
-		s.respondDone(w, r, mask, apicall.Info(v1.Modified, "The controller has left safe mode and is applying the current definitions to the nodes."))
+		s.respondDone(w, r, mask, apicall.Info(v1.Modified,
+			"The controller has left safe mode and is applying the current definitions to the nodes."))
 	}
 }

@@ -30,7 +30,8 @@ func failedWhileConnecting(w *model.World, err error) bool {
 // was disconnected only because the controller briefly lost its lease.
 func anyConnecting(w *model.World) bool {
 	for st := range w.NodeStatus.All {
-		if st.State == model.ConnConnected || st.State == model.ConnOffline && strings.HasSuffix(st.Reason, engine.ErrLeaseExpired.Error()) {
+		if st.State == model.ConnConnected ||
+			(st.State == model.ConnOffline && strings.HasSuffix(st.Reason, engine.ErrLeaseExpired.Error())) {
 			return w.ControllerStatus().SafeModeReason == ""
 		}
 	}
@@ -41,5 +42,6 @@ func anyConnecting(w *model.World) bool {
 func (s *Server) awaitConnected(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !anyConnecting(w) }) // the retry reports any missing nodes
+	// the retry reports any missing nodes
+	_ = s.cfg.Engine.Await(ctx, func(w *model.World) bool { return !anyConnecting(w) })
 }

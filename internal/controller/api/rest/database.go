@@ -31,9 +31,13 @@ func (s *Server) backupDatabase(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	rc := v1.ApiCallRc{RetCode: v1.Created, Message: "The database was backed up to " + path + ".",
+	rc := v1.ApiCallRc{
+		RetCode:    v1.Created,
+		Message:    "The database was backed up to " + path + ".",
 		Details:    "The file on the controller host contains the cluster's secrets and is readable only by its owner.",
-		Correction: "To restore it, stop the controller and run 'holdfast-controller db import --force " + path + "'.", ObjRefs: map[string]string{"path": path}}
+		Correction: "To restore it, stop the controller and run 'holdfast-controller db import --force " + path + "'.",
+		ObjRefs:    map[string]string{"path": path},
+	}
 	if isDryRun(r) {
 		s.respondDone(w, r, mask, rc)
 		return
@@ -47,11 +51,13 @@ func (s *Server) backupPath(name string) (string, error) {
 	}
 	if !backupNamePattern.MatchString(name) {
 		return "", apierror.New(v1.FailInvalidRequest, "'%s' is not a valid backup name.", name).
-			Because("field 'backup_name' must start with a letter or digit and may contain only letters, digits, '_', '-' and '.'").
+			Because("field 'backup_name' must start with a letter or digit and may contain only letters, digits, "+
+				"'_', '-' and '.'").
 			Fix("Specify a file name without a directory; the backup is written to %s.", s.cfg.BackupDir)
 	}
 	if s.cfg.BackupDir == "" {
-		return "", apierror.New(v1.FailUnknownError, "Cannot back up the database to a file.").Because("this controller stores nothing on disk").
+		return "", apierror.New(v1.FailUnknownError, "Cannot back up the database to a file.").
+			Because("this controller stores nothing on disk").
 			Fix("Use an on-disk database; see [db] in linstor.toml.")
 	}
 	return filepath.Join(s.cfg.BackupDir, strings.TrimSuffix(name, ".json")+".json"), nil

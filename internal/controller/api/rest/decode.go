@@ -41,7 +41,8 @@ func decode(r *http.Request, into any, optional bool) error {
 		if optional || bytes.Equal(data, []byte("null")) {
 			return nil
 		}
-		return parseError("The request has no body.", errors.New("a JSON document is required"), "Send the object as JSON.")
+		return parseError("The request has no body.", errors.New("a JSON document is required"),
+			"Send the object as JSON.")
 	}
 	err = decodeStrict(data, into)
 	var typ *json.UnmarshalTypeError
@@ -91,11 +92,14 @@ func explainDecodeError(err error) error {
 			field = "body"
 		}
 		return parseError(fmt.Sprintf("Field '%s' has the wrong type.", field),
-			fmt.Errorf("it is a JSON %s", typ.Value), "Send "+describeKind(typ.Type.Kind().String())+".").Detail("%v", err)
+			fmt.Errorf("it is a JSON %s", typ.Value), "Send "+describeKind(typ.Type.Kind().String())+".").
+			Detail("%v", err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return parseError("The request body is not valid JSON.", errors.New("unexpected end of input"), "Correct the JSON.")
+		return parseError("The request body is not valid JSON.", errors.New("unexpected end of input"),
+			"Correct the JSON.")
 	case errors.As(err, &syn):
-		return parseError("The request body is not valid JSON.", fmt.Errorf("%w (at byte %d)", err, syn.Offset), "Correct the JSON.")
+		return parseError("The request body is not valid JSON.", fmt.Errorf("%w (at byte %d)", err, syn.Offset),
+			"Correct the JSON.")
 	}
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 		return parseError("Unknown field "+name+" in the request.", errors.New("the endpoint has no such field"),

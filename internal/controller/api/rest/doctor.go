@@ -102,9 +102,13 @@ func (s *Server) doctorRepair(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	diagnosis := Diagnose(r.Context(), s.cfg.Satellites, s.cfg.Engine.World(), d)
-	rt := routes.Route{Method: r.Method, Mask: doctorMask, Write: func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
-		return repair.Apply(tx, d, diagnosis, in)
-	}}
+	rt := routes.Route{
+		Method: r.Method,
+		Mask:   doctorMask,
+		Write: func(tx *model.Tx, _ *routes.Request) ([]v1.ApiCallRc, error) {
+			return repair.Apply(tx, d, diagnosis, in)
+		},
+	}
 	req := &routes.Request{Query: r.URL.Query()}
 	if isDryRun(r) {
 		s.preview(w, r, rt, req)

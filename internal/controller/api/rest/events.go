@@ -73,7 +73,13 @@ type streams struct {
 }
 
 func newStreams() *streams {
-	return &streams{promotion: map[*stream]bool{}, nodes: map[*stream]bool{}, audit: map[*stream]bool{}, targets: map[*stream]bool{}, ended: make(chan struct{})}
+	return &streams{
+		promotion: map[*stream]bool{},
+		nodes:     map[*stream]bool{},
+		audit:     map[*stream]bool{},
+		targets:   map[*stream]bool{},
+		ended:     make(chan struct{}),
+	}
 }
 
 // EndStreams closes all event streams so that the server can shut down.
@@ -231,7 +237,9 @@ func (s *Server) auditEvents(w http.ResponseWriter, r *http.Request) {
 }
 
 // stream sends events until the client disconnects or the server stops.
-func (s *Server) stream(w http.ResponseWriter, r *http.Request, group map[*stream]bool, initial func(*model.World) []event) {
+func (s *Server) stream(
+	w http.ResponseWriter, r *http.Request, group map[*stream]bool, initial func(*model.World) []event,
+) {
 	sub := &stream{wake: make(chan struct{}, 1)}
 	s.streams.mu.Lock()
 	group[sub] = true

@@ -30,7 +30,11 @@ func TestPromotionEvents(t *testing.T) {
 		tx.PutNode(&model.Node{Name: "n", Type: model.NodeSatellite})
 		tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline})
 		tx.PutDefinition(&model.Definition{Name: "d"})
-		tx.PutResource(&model.Resource{Definition: "d", Node: "n", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}})
+		tx.PutResource(&model.Resource{
+			Definition: "d",
+			Node:       "n",
+			Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		})
 	})
 	if len(nodes) != 1 || nodes[0].name != "node-create" {
 		t.Errorf("events of a new node: %+v", nodes)
@@ -44,8 +48,12 @@ func TestPromotionEvents(t *testing.T) {
 		{"unchanged", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, nil},
 		{"no longer promotable", func(tx *model.Tx) { tx.SetResourceStatus(status(false)) }, []bool{false}},
 		{"promotable again", func(tx *model.Tx) { tx.SetResourceStatus(status(true)) }, []bool{true}},
-		{"node goes offline", func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOffline}) }, []bool{false}},
-		{"node comes back online", func(tx *model.Tx) { tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline}) }, []bool{true}},
+		{"node goes offline", func(tx *model.Tx) {
+			tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOffline})
+		}, []bool{false}},
+		{"node comes back online", func(tx *model.Tx) {
+			tx.SetNodeStatus(&model.NodeStatus{Node: "n", State: model.ConnOnline})
+		}, []bool{true}},
 		{"replica deleted", func(tx *model.Tx) { tx.DeleteResource("d", "n") }, []bool{false}},
 	}
 	for _, s := range steps {
@@ -55,7 +63,8 @@ func TestPromotionEvents(t *testing.T) {
 			t.Fatalf("%s: events are %+v, want %v", s.name, got, s.want)
 		}
 		for i, want := range s.want {
-			if e := got[i].data.(v1.EventMayPromoteChange); e.MayPromote != want || e.ResourceName != "d" || e.NodeName != "n" {
+			if e := got[i].data.(v1.EventMayPromoteChange); e.MayPromote != want || e.ResourceName != "d" ||
+				e.NodeName != "n" {
 				t.Errorf("%s: event is %+v, want %v", s.name, e, want)
 			}
 		}
@@ -92,7 +101,8 @@ func TestStreamKeepsNewest(t *testing.T) {
 	if err := sendEvents(out, s.take()); err != nil {
 		t.Fatal(err)
 	}
-	const want = "event: may-promote-change\ndata: {\"resource_name\":\"d\",\"node_name\":\"n\",\"may_promote\":false}\n\n"
+	const want = "event: may-promote-change\n" +
+		"data: {\"resource_name\":\"d\",\"node_name\":\"n\",\"may_promote\":false}\n\n"
 	if out.Body.String() != want {
 		t.Errorf("the client received %q, want %q", out.Body.String(), want)
 	}
@@ -104,8 +114,10 @@ func TestTargetEvents(t *testing.T) {
 	empty := model.NewWorld()
 	tx := empty.Begin(model.Env{})
 	tx.PutTarget(&model.Target{Kind: model.TargetISCSI, ID: "iqn", Password: "hush"})
-	created, same, deleted := targetEvents(empty, tx.World), targetEvents(tx.World, tx.World), targetEvents(tx.World, empty)
-	createdOK := len(created) == 1 && created[0].name == "target-change" && !strings.Contains(fmt.Sprint(created), "hush")
+	created, same, deleted := targetEvents(empty, tx.World), targetEvents(tx.World, tx.World),
+		targetEvents(tx.World, empty)
+	createdOK := len(created) == 1 && created[0].name == "target-change" &&
+		!strings.Contains(fmt.Sprint(created), "hush")
 	deletedOK := len(deleted) == 1 && deleted[0].name == "target-delete"
 	if !createdOK || len(same) > 0 || !deletedOK {
 		t.Errorf("created %v, unchanged %v, deleted %v", created, same, deleted)

@@ -31,7 +31,12 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	}
 	w := s.cfg.Engine.World()
 	rendered := render.Node(w, n)
-	out := []v1.Explanation{{Object: describe.NodeName(n.Name), Desired: "ONLINE", Observed: rendered.ConnectionStatus, Reason: rendered.ConnectionReason}}
+	out := []v1.Explanation{{
+		Object:   describe.NodeName(n.Name),
+		Desired:  "ONLINE",
+		Observed: rendered.ConnectionStatus,
+		Reason:   rendered.ConnectionReason,
+	}}
 	for _, warning := range rendered.Warnings {
 		out = append(out, v1.Explanation{Object: describe.NodeName(n.Name), Observed: "warning", Reason: warning})
 	}
@@ -46,7 +51,11 @@ func (s *Server) explainNode(r *http.Request) (any, error) {
 	}
 	for res := range w.ResourcesOn(n.Name) {
 		if p := render.Pending(w, res); p != "" {
-			out = append(out, v1.Explanation{Object: describe.ResourceName(res.Definition, res.Node), Desired: explanation.DesiredState(res), Missing: p})
+			out = append(out, v1.Explanation{
+				Object:  describe.ResourceName(res.Definition, res.Node),
+				Desired: explanation.DesiredState(res),
+				Missing: p,
+			})
 		}
 	}
 	return out, nil

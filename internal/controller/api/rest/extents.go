@@ -28,7 +28,8 @@ func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 		}
 	}
 	err = apierror.New(v1.FailNotEnoughNodes, "Cannot read snapshot '%s'.", snap.Name).
-		Because("no online node has a complete snapshot and, if specified, its base").Fix("See 'snapshot list' and 'node list', or omit the base.")
+		Because("no online node has a complete snapshot and, if specified, its base").
+		Fix("See 'snapshot list' and 'node list', or omit the base.")
 	for _, n := range snap.Nodes {
 		peer, online := s.cfg.Satellites.Peer(n.Node)
 		device, complete := snapshotDevice(snap, n.Node, volume.Number)
@@ -36,7 +37,8 @@ func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 			Volume: wire.ShipVolume{Number: volume.Number, UUID: device.UUID, Pool: device.Pool}}
 		if base != nil {
 			baseDevice, ok := snapshotDevice(base, n.Node, volume.Number)
-			req.Volume.BaseSnapshot, req.Volume.BaseUUID, complete = base.Name, baseDevice.UUID, complete && ok && baseDevice.Pool == device.Pool
+			req.Volume.BaseSnapshot, req.Volume.BaseUUID, complete = base.Name, baseDevice.UUID, complete && ok &&
+				baseDevice.Pool == device.Pool
 		}
 		if !online || !complete {
 			continue
@@ -50,7 +52,9 @@ func (s *Server) snapshotExtents(r *http.Request) (any, error) {
 	return nil, err
 }
 
-func snapshotVolume(w *model.World, r *http.Request, name string) (*model.SnapshotDefinition, model.SnapshotVolume, error) {
+func snapshotVolume(
+	w *model.World, r *http.Request, name string,
+) (*model.SnapshotDefinition, model.SnapshotVolume, error) {
 	resource, number := r.PathValue("resource"), r.PathValue("volume")
 	if snap, ok := w.Snapshots.Get(resource, name); ok && snap.Deleting == nil {
 		for _, v := range snap.Volumes {
@@ -59,7 +63,8 @@ func snapshotVolume(w *model.World, r *http.Request, name string) (*model.Snapsh
 			}
 		}
 	}
-	return nil, model.SnapshotVolume{}, apierror.New(v1.FailNotFoundSnapshot, "Resource '%s' has no snapshot '%s' with volume '%s'.", resource, name, number).
+	return nil, model.SnapshotVolume{}, apierror.New(v1.FailNotFoundSnapshot,
+		"Resource '%s' has no snapshot '%s' with volume '%s'.", resource, name, number).
 		Because("it was deleted, or never taken").Fix("'snapshot list' shows the snapshots with their volumes.")
 }
 
@@ -75,7 +80,9 @@ func snapshotDevice(snap *model.SnapshotDefinition, node string, number int) (mo
 
 // deviceBytes returns the size of the user-visible device, or slightly more. Storage pools round sizes up,
 // and users may have written beyond the size of the volume definition.
-func deviceBytes(w *model.World, snap *model.SnapshotDefinition, n model.SnapshotNode, volume model.SnapshotVolume, backing int64) int64 {
+func deviceBytes(
+	w *model.World, snap *model.SnapshotDefinition, n model.SnapshotNode, volume model.SnapshotVolume, backing int64,
+) int64 {
 	if !slices.Contains(n.Stack, v1.LayerTypeDrbd) {
 		return backing
 	}
@@ -94,7 +101,9 @@ func deviceBytes(w *model.World, snap *model.SnapshotDefinition, n model.Snapsho
 // given size. DRBD preserves offsets and stores its metadata at the end. Other layers shift or cache data, so
 // for them the entire volume is returned.
 func userExtents(backing v1.SnapshotExtents, stack []v1.LayerType, size int64) v1.SnapshotExtents {
-	if slices.ContainsFunc(stack, func(l v1.LayerType) bool { return l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage }) {
+	if slices.ContainsFunc(stack, func(l v1.LayerType) bool {
+		return l != v1.LayerTypeDrbd && l != v1.LayerTypeStorage
+	}) {
 		return v1.SnapshotExtents{SizeBytes: size, Extents: []v1.Extent{{Length: size}}}
 	}
 	out := v1.SnapshotExtents{SizeBytes: size, Extents: []v1.Extent{}}

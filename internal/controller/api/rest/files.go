@@ -28,7 +28,9 @@ func filePath(r *http.Request) string { return "/" + strings.TrimLeft(r.PathValu
 // deployFileChange sends the changes to the nodes and returns their messages for the file in the request.
 func (s *Server) deployFileChange(r *http.Request) []v1.ApiCallRc {
 	path := filePath(r)
-	return slices.DeleteFunc(s.cfg.Files.Settle(r.Context()), func(rc v1.ApiCallRc) bool { return rc.ObjRefs["ExtFile"] != path })
+	return slices.DeleteFunc(s.cfg.Files.Settle(r.Context()), func(rc v1.ApiCallRc) bool {
+		return rc.ObjRefs["ExtFile"] != path
+	})
 }
 
 // inspectFile returns the state of a file on the node named in the request.

@@ -154,7 +154,9 @@ func (s *Server) changeTarget(w http.ResponseWriter, r *http.Request, rt routes.
 }
 
 // commitTarget commits a change and reports whether the target did not exist before that change.
-func (s *Server) commitTarget(r *http.Request, rt routes.Route, req *routes.Request, id string) (rcs []v1.ApiCallRc, created bool, err error) {
+func (s *Server) commitTarget(
+	r *http.Request, rt routes.Route, req *routes.Request, id string,
+) (rcs []v1.ApiCallRc, created bool, err error) {
 	var missing atomic.Bool
 	write, kind := rt.Write, string(kindOf(rt))
 	rt.Write = func(tx *model.Tx, req *routes.Request) ([]v1.ApiCallRc, error) {
@@ -254,7 +256,8 @@ func (s *Server) failTarget(w http.ResponseWriter, r *http.Request, err error, s
 	message := rc.Message
 	for _, more := range []string{rc.Cause, rc.Correction} {
 		if more != "" {
-			message = strings.TrimSuffix(message, ".") + ". " + strings.ToUpper(more[:1]) + strings.TrimSuffix(more[1:], ".") + "."
+			message = strings.TrimSuffix(message, ".") + ". " + strings.ToUpper(more[:1]) +
+				strings.TrimSuffix(more[1:], ".") + "."
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")

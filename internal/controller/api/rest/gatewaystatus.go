@@ -28,7 +28,8 @@ func allTargets(w *model.World) (out []event) {
 func targetEvents(old, now *model.World) (out []event) {
 	for t := range now.Targets.All {
 		e := targetEvent("target-change", now, t)
-		if before, existed := old.Targets.Get(string(t.Kind), t.ID); !existed || !reflect.DeepEqual(gateway.Show(old, before), e.data) {
+		if before, existed := old.Targets.Get(string(t.Kind), t.ID); !existed ||
+			!reflect.DeepEqual(gateway.Show(old, before), e.data) {
 			out = append(out, e)
 		}
 	}
@@ -47,18 +48,27 @@ func (s *Server) explainTargetOf(w *model.World, d *model.Definition) []v1.Expla
 	if !ok {
 		return nil
 	}
-	e := v1.Explanation{Object: gateway.DisplayName(t.Kind, t.ID), Desired: "stopped", Observed: "not active on any node"}
+	e := v1.Explanation{
+		Object:   gateway.DisplayName(t.Kind, t.ID),
+		Desired:  "stopped",
+		Observed: "not active on any node",
+	}
 	if t.ShouldRun() {
 		e.Desired = "served at " + strings.Join(t.Addresses, ", ")
 	}
 	if on := gateway.ActiveNode(w, t); on != "" {
 		e.Observed = "active on " + describe.NodeName(on)
 	} else if t.ShouldRun() {
-		e.Missing, e.Reason = "a node that serves it", "a node needs quorum and UpToDate data, and all services must start on it"
+		e.Missing, e.Reason = "a node that serves it",
+			"a node needs quorum and UpToDate data, and all services must start on it"
 	}
 	out, problems := []v1.Explanation{e}, s.cfg.Targets.Problems(t)
 	for _, node := range slices.Sorted(maps.Keys(problems)) {
-		out = append(out, v1.Explanation{Object: e.Object + " on " + describe.NodeName(node), Missing: "the node cannot serve it", Reason: problems[node]})
+		out = append(out, v1.Explanation{
+			Object:  e.Object + " on " + describe.NodeName(node),
+			Missing: "the node cannot serve it",
+			Reason:  problems[node],
+		})
 	}
 	return out
 }

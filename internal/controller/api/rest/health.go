@@ -19,10 +19,12 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 	// This endpoint is public, so the warnings must not name any cluster objects.
 	world := s.cfg.Engine.World()
 	if world.ControllerStatus().SafeModeReason != "" {
-		fmt.Fprintln(w, "warning: the controller is in safe mode and changes nothing on the nodes until an operator confirms: see 'linstor status'")
+		fmt.Fprintln(w, "warning: the controller is in safe mode and changes nothing on the nodes until an operator "+
+			"confirms: see 'linstor status'")
 	}
 	if world.ControllerStatus().Unauthenticated {
-		fmt.Fprintln(w, "warning: authentication is disabled; any client that reaches this controller's API can change everything (access.mode is open)")
+		fmt.Fprintln(w, "warning: authentication is disabled; any client that reaches this controller's API can "+
+			"change everything (access.mode is open)")
 	}
 	plain := 0
 	for st := range world.NodeStatus.All {
@@ -31,6 +33,7 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if plain > 0 {
-		fmt.Fprintf(w, "warning: satellites without TLS: %d; any client that reaches them can control their disks\n", plain)
+		fmt.Fprintf(w, "warning: satellites without TLS: %d; any client that reaches them can control their disks\n",
+			plain)
 	}
 }

@@ -53,7 +53,9 @@ func reserve(ctx context.Context, s *semaphore.Weighted, bytes, capacity int64) 
 	n := min(bytes, capacity)
 	if s.Acquire(ctx, n) != nil {
 		return nil, apierror.New(v1.FailUnknownError, "The controller is handling too many large requests.").
-			Because("other clients are sending or receiving data slowly").Fix("Try again, or request less data with a filter or with 'limit'.").WithStatus(http.StatusServiceUnavailable)
+			Because("other clients are sending or receiving data slowly").
+			Fix("Try again, or request less data with a filter or with 'limit'.").
+			WithStatus(http.StatusServiceUnavailable)
 	}
 	return sync.OnceFunc(func() { s.Release(n) }), nil
 }

@@ -112,7 +112,8 @@ func timeRangeFilter(r *http.Request) (func(v1.ErrorReport) bool, error) {
 		n, err := strconv.ParseInt(v, 10, 64)
 		if err != nil {
 			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid time.", v).
-				Because("query parameter '%s' must be a Unix time in milliseconds", key).Fix("Specify a number.").WithStatus(http.StatusBadRequest)
+				Because("query parameter '%s' must be a Unix time in milliseconds", key).
+				Fix("Specify a number.").WithStatus(http.StatusBadRequest)
 		}
 		*at = n
 	}
@@ -127,7 +128,7 @@ func (s *Server) listReports(r *http.Request) (any, error) {
 	node, content := r.URL.Query().Get("node"), strings.EqualFold(r.URL.Query().Get("withContent"), "true")
 	out := []v1.ErrorReport{}
 	for _, e := range s.cfg.Reports.List() {
-		if !within(e) || node != "" && !strings.EqualFold(node, e.NodeName) {
+		if !within(e) || (node != "" && !strings.EqualFold(node, e.NodeName)) {
 			continue
 		}
 		if !content {
@@ -210,8 +211,11 @@ func (s *Server) reconnect(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if n.Evicted {
-		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.WarnNodeEvicted, Message: "Node '" + n.Name + "' is evicted and will not be reconnected.",
-			Correction: "Use 'node restore " + n.Name + "' first."})
+		s.respondDone(w, r, mask, v1.ApiCallRc{
+			RetCode:    v1.WarnNodeEvicted,
+			Message:    "Node '" + n.Name + "' is evicted and will not be reconnected.",
+			Correction: "Use 'node restore " + n.Name + "' first.",
+		})
 		return
 	}
 	if !isDryRun(r) {

@@ -95,7 +95,11 @@ func (s *Server) setSatelliteLevels(ctx context.Context, level v1.LogLevel) []v1
 	for i, n := range names {
 		wg.Go(func() {
 			refs := map[string]string{"Node": n}
-			out[i] = v1.ApiCallRc{RetCode: v1.Modified, Message: "Log level of satellite '" + n + "' set to " + string(level) + ".", ObjRefs: refs}
+			out[i] = v1.ApiCallRc{
+				RetCode: v1.Modified,
+				Message: "Log level of satellite '" + n + "' set to " + string(level) + ".",
+				ObjRefs: refs,
+			}
 			if _, err := s.satelliteLevel(ctx, n, level); err != nil {
 				rc := v1.ApiCallRc{Message: err.Error()}
 				if f := (&apierror.Error{}); errors.As(err, &f) {
@@ -136,7 +140,14 @@ func (s *Server) nodeConfig(r *http.Request) (any, error) {
 	if !s.cfg.Engine.World().Online(n.Name) {
 		return nil, offlineError(s.cfg.Engine.World(), n.Name)
 	}
-	out := v1.SatelliteConfig{StltOverrideNodeName: n.Name, Net: &v1.SatelliteConfigNet{BindAddress: i.Address, Port: int32(i.Port), ComType: i.Encryption}}
+	out := v1.SatelliteConfig{
+		StltOverrideNodeName: n.Name,
+		Net: &v1.SatelliteConfigNet{
+			BindAddress: i.Address,
+			Port:        int32(i.Port),
+			ComType:     i.Encryption,
+		},
+	}
 	// A satellite of the previous version does not report its level; return the other settings anyway.
 	if level, err := s.satelliteLevel(r.Context(), n.Name, ""); err == nil {
 		out.Log = &v1.SatelliteConfigLog{Level: level, LevelLinstor: level}
@@ -171,8 +182,11 @@ func (s *Server) changeNodeConfig(r *http.Request) (v1.ApiCallRc, error) {
 	if err != nil {
 		return v1.ApiCallRc{}, err
 	}
-	rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Log level of satellite '" + n.Name + "' set to " + string(level) + ".",
-		ObjRefs: map[string]string{"Node": n.Name}}
+	rc := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "Log level of satellite '" + n.Name + "' set to " + string(level) + ".",
+		ObjRefs: map[string]string{"Node": n.Name},
+	}
 	if isDryRun(r) {
 		return rc, nil
 	}

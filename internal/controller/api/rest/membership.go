@@ -31,10 +31,17 @@ func (s *Server) issueJoinTokens(all []string) (out []v1.ApiCallRc, nodes []stri
 func (s *Server) joinTokenRC(name string) v1.ApiCallRc {
 	token, err := s.cfg.CreateJoinToken(name)
 	if err != nil {
-		return v1.ApiCallRc{RetCode: v1.FailUnknownError, Message: "Cannot create a join token for node '" + name + "'.", Cause: err.Error()}
+		return v1.ApiCallRc{
+			RetCode: v1.FailUnknownError,
+			Message: "Cannot create a join token for node '" + name + "'.",
+			Cause:   err.Error(),
+		}
 	}
-	return v1.ApiCallRc{RetCode: v1.Modified, Message: "Run on node '" + name + "' within an hour: holdfast-satellite join " + token,
-		ObjRefs: map[string]string{"Node": name}}
+	return v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "Run on node '" + name + "' within an hour: holdfast-satellite join " + token,
+		ObjRefs: map[string]string{"Node": name},
+	}
 }
 
 func (s *Server) joinToken(w http.ResponseWriter, r *http.Request) {
@@ -45,7 +52,10 @@ func (s *Server) joinToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if isDryRun(r) || s.cfg.CreateJoinToken == nil {
-		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.Modified, Message: "A join token for node '" + n.Name + "' can be created."})
+		s.respondDone(w, r, mask, v1.ApiCallRc{
+			RetCode: v1.Modified,
+			Message: "A join token for node '" + n.Name + "' can be created.",
+		})
 		return
 	}
 	s.respondRCs(w, http.StatusOK, mask, []v1.ApiCallRc{s.joinTokenRC(n.Name)})
@@ -70,7 +80,10 @@ func (s *Server) leaveCluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if isDryRun(r) {
-		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.Deleted, Message: "Node '" + n.Name + "' can leave the cluster."})
+		s.respondDone(w, r, mask, v1.ApiCallRc{
+			RetCode: v1.Deleted,
+			Message: "Node '" + n.Name + "' can leave the cluster.",
+		})
 		return
 	}
 	peer, ok := s.cfg.Satellites.Peer(n.Name)

@@ -38,8 +38,14 @@ func (s *Server) devices(ctx context.Context, node string) ([]wire.PhysicalDevic
 func satelliteError(node string, err error) error {
 	if r, ok := errors.AsType[*link.Refused](err); ok {
 		p := r.Problem
-		return &apierror.Error{Code: p.RetCode, Message: p.Message, Cause: p.Cause, Correction: p.Correction, Details: p.Details,
-			Refs: map[string]string{"Node": node}}
+		return &apierror.Error{
+			Code:       p.RetCode,
+			Message:    p.Message,
+			Cause:      p.Cause,
+			Correction: p.Correction,
+			Details:    p.Details,
+			Refs:       map[string]string{"Node": node},
+		}
 	}
 	return apierror.New(v1.FailUnknownError, "Satellite '%s' did not respond.", node).Because("%v", err).
 		Fix("Check the node's state with 'node list' and try again.").Ref("Node", node).Wrap(err)
@@ -56,7 +62,14 @@ func (s *Server) physicalNode(r *http.Request) (any, error) {
 	}
 	out := []v1.PhysicalStorageNode{}
 	for _, d := range devs {
-		out = append(out, v1.PhysicalStorageNode{Size: d.SizeBytes, Rotational: d.Rotational, Device: d.Device, Model: d.Model, Serial: d.Serial, WWN: d.WWN})
+		out = append(out, v1.PhysicalStorageNode{
+			Size:       d.SizeBytes,
+			Rotational: d.Rotational,
+			Device:     d.Device,
+			Model:      d.Model,
+			Serial:     d.Serial,
+			WWN:        d.WWN,
+		})
 	}
 	return out, nil
 }
@@ -101,10 +114,19 @@ func addDevice(groups map[string]*v1.PhysicalStorage, node string, d wire.Physic
 	key := fmt.Sprint(d.SizeBytes, d.Rotational)
 	g, ok := groups[key]
 	if !ok {
-		g = &v1.PhysicalStorage{Size: d.SizeBytes, Rotational: d.Rotational, Nodes: map[string][]v1.PhysicalStorageDevice{}}
+		g = &v1.PhysicalStorage{
+			Size:       d.SizeBytes,
+			Rotational: d.Rotational,
+			Nodes:      map[string][]v1.PhysicalStorageDevice{},
+		}
 		groups[key] = g
 	}
-	g.Nodes[node] = append(g.Nodes[node], v1.PhysicalStorageDevice{Device: d.Device, Model: d.Model, Serial: d.Serial, WWN: d.WWN})
+	g.Nodes[node] = append(g.Nodes[node], v1.PhysicalStorageDevice{
+		Device: d.Device,
+		Model:  d.Model,
+		Serial: d.Serial,
+		WWN:    d.WWN,
+	})
 }
 
 const physicalMask = v1.MaskPhysicalDevice | v1.MaskCreate
@@ -139,15 +161,30 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 	if err != nil {
 		return nil, err
 	}
-	a, err := peer.Physical(r.Context(), wire.PhysicalRequest{Fence: s.cfg.Satellites.Fence(), Create: &in, Plan: isDryRun(r)})
+	a, err := peer.Physical(r.Context(), wire.PhysicalRequest{
+		Fence:  s.cfg.Satellites.Fence(),
+		Create: &in,
+		Plan:   isDryRun(r),
+	})
 	if err != nil {
 		return nil, satelliteError(n.Name, err)
 	}
-	created := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Device pool '%s' was created on node '%s'.", in.PoolName, n.Name),
-		ObjRefs: map[string]string{"Node": n.Name, "PoolName": in.PoolName}}}
+	created := []v1.ApiCallRc{{
+		RetCode: v1.Created,
+		Message: fmt.Sprintf("Device pool '%s' was created on node '%s'.", in.PoolName, n.Name),
+		ObjRefs: map[string]string{"Node": n.Name, "PoolName": in.PoolName},
+	}}
 	if isDryRun(r) {
-		plan := v1.Plan{Nodes: []v1.NodePlan{{Node: n.Name, Reachable: true, Steps: planSteps(a.Steps)}},
-			Changes: []v1.PlanChange{{Object: "device-pool", Name: in.PoolName, Node: n.Name, Action: v1.PlanActionCreate, Details: string(in.ProviderKind)}}}
+		plan := v1.Plan{
+			Nodes: []v1.NodePlan{{Node: n.Name, Reachable: true, Steps: planSteps(a.Steps)}},
+			Changes: []v1.PlanChange{{
+				Object:  "device-pool",
+				Name:    in.PoolName,
+				Node:    n.Name,
+				Action:  v1.PlanActionCreate,
+				Details: string(in.ProviderKind),
+			}},
+		}
 		for _, rc := range append(created, rcs...) {
 			rc.RetCode = applyMask(rc.RetCode, physicalMask)
 			plan.Messages = append(plan.Messages, rc)
@@ -168,7 +205,8 @@ func (s *Server) devicePool(w http.ResponseWriter, r *http.Request) ([]v1.ApiCal
 func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 	if !capability.Of(in.ProviderKind).Has(capability.Implemented | capability.OnDevices) {
 		return apierror.New(v1.FailInvalidProvider, "Cannot create device pools of kind '%s'.", in.ProviderKind).
-			Because("field 'provider_kind' must be one of %s", capability.Names(capability.Implemented|capability.OnDevices)).Fix("Use one of these kinds.")
+			Because("field 'provider_kind' must be one of %s",
+				capability.Names(capability.Implemented|capability.OnDevices)).Fix("Use one of these kinds.")
 	}
 	if len(in.DevicePaths) == 0 {
 		return apierror.New(v1.FailInvalidRequest, "No device was specified.").
@@ -183,7 +221,8 @@ func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 	if in.RaidLevel != "" && !strings.EqualFold(in.RaidLevel, "JBOD") {
 		return apierror.New(v1.FailInvalidRequest, "RAID level '%s' is not supported.", in.RaidLevel).
 			Because("field 'raid_level' accepts only JBOD").
-			Fix("Pass the level to the storage tool with vg_create_arguments and lv_create_arguments (--type raid1) or zpool_create_arguments (mirror).")
+			Fix("Pass the level to the storage tool with vg_create_arguments and lv_create_arguments (--type raid1) " +
+				"or zpool_create_arguments (mirror).")
 	}
 	if in.VDOEnable || in.Sed {
 		return apierror.New(v1.FailInvalidRequest, "VDO and self-encrypting drives are not available in this version.").
@@ -197,7 +236,9 @@ func checkDevicePool(in *v1.PhysicalStorageCreate) error {
 
 // previewPool checks that the storage pool can be created before any device is initialized, and returns the
 // resulting changes. It returns nil if the request asks for no storage pool.
-func (s *Server) previewPool(r *http.Request, node string, in v1.PhysicalStorageCreate) (*model.Tx, []v1.ApiCallRc, error) {
+func (s *Server) previewPool(
+	r *http.Request, node string, in v1.PhysicalStorageCreate,
+) (*model.Tx, []v1.ApiCallRc, error) {
 	if in.WithStoragePool == nil {
 		return nil, nil, nil
 	}
@@ -210,7 +251,9 @@ func (s *Server) previewPool(r *http.Request, node string, in v1.PhysicalStorage
 	return tx, rcs, err
 }
 
-func (s *Server) writePool(tx *model.Tx, req *routes.Request, node string, in v1.PhysicalStorageCreate, backing string) ([]v1.ApiCallRc, error) {
+func (s *Server) writePool(
+	tx *model.Tx, req *routes.Request, node string, in v1.PhysicalStorageCreate, backing string,
+) ([]v1.ApiCallRc, error) {
 	sp := in.WithStoragePool
 	props := map[string]string{model.KeyPoolBacking: backing}
 	maps.Copy(props, sp.Props)
@@ -218,7 +261,13 @@ func (s *Server) writePool(tx *model.Tx, req *routes.Request, node string, in v1
 		props[model.KeyPoolBacking] = strings.SplitN(backing, "/", 2)[0]
 	}
 	req.Path = map[string]string{"node": node}
-	req.Body = &v1.StoragePool{StoragePoolName: sp.Name, ProviderKind: in.ProviderKind, Props: props, SharedSpace: sp.SharedSpace, ExternalLocking: sp.ExternalLocking}
+	req.Body = &v1.StoragePool{
+		StoragePoolName: sp.Name,
+		ProviderKind:    in.ProviderKind,
+		Props:           props,
+		SharedSpace:     sp.SharedSpace,
+		ExternalLocking: sp.ExternalLocking,
+	}
 	for _, rt := range s.cfg.Routes {
 		if rt.Method == http.MethodPost && rt.Path == "/nodes/{node}/storage-pools" {
 			return rt.Write(tx, req)
@@ -227,7 +276,9 @@ func (s *Server) writePool(tx *model.Tx, req *routes.Request, node string, in v1
 	return nil, apierror.New(v1.FailImplError, "cannot create storage pools")
 }
 
-func (s *Server) createStoragePool(r *http.Request, node string, in v1.PhysicalStorageCreate, backing string) ([]v1.ApiCallRc, error) {
+func (s *Server) createStoragePool(
+	r *http.Request, node string, in v1.PhysicalStorageCreate, backing string,
+) ([]v1.ApiCallRc, error) {
 	var rcs []v1.ApiCallRc
 	var pending pendingWork
 	_, err := s.cfg.Engine.Do(r.Context(), actor(r), func(tx *model.Tx) error {
@@ -240,7 +291,8 @@ func (s *Server) createStoragePool(r *http.Request, node string, in v1.PhysicalS
 	})
 	if err != nil {
 		if f, ok := apierror.As(err); ok {
-			f.Detail("The device pool on node '%s' was created and has been kept: %s. Create the storage pool on it with 'storage-pool create', or remove it manually.",
+			f.Detail("The device pool on node '%s' was created and has been kept: %s. "+
+				"Create the storage pool on it with 'storage-pool create', or remove it manually.",
 				node, describe.PoolName(node, backing))
 		}
 		return nil, err

@@ -68,7 +68,13 @@ func afterSnapshots(tx *model.Tx, req *routes.Request, wanted []*model.SnapshotD
 func placementDecisions(in []placer.Row) []v1.PlacementDecision {
 	var out []v1.PlacementDecision
 	for _, v := range in {
-		row := v1.PlacementDecision{Node: v.NodeName, StoragePool: v.StoragePool, Decision: string(v.Decision), Reason: v.Reason, Code: string(v.Code)}
+		row := v1.PlacementDecision{
+			Node:        v.NodeName,
+			StoragePool: v.StoragePool,
+			Decision:    string(v.Decision),
+			Reason:      v.Reason,
+			Code:        string(v.Code),
+		}
 		if v.Score != nil {
 			row.Score = *v.Score
 		}
@@ -84,11 +90,29 @@ func diff(tx *model.Tx) []v1.PlanChange {
 	add := func(object, name, node string, existed, exists bool, changed bool, details string) {
 		switch {
 		case !existed && exists:
-			out = append(out, v1.PlanChange{Object: object, Name: name, Node: node, Action: v1.PlanActionCreate, Details: details})
+			out = append(out, v1.PlanChange{
+				Object:  object,
+				Name:    name,
+				Node:    node,
+				Action:  v1.PlanActionCreate,
+				Details: details,
+			})
 		case existed && !exists:
-			out = append(out, v1.PlanChange{Object: object, Name: name, Node: node, Action: v1.PlanActionDestroy, Details: details})
+			out = append(out, v1.PlanChange{
+				Object:  object,
+				Name:    name,
+				Node:    node,
+				Action:  v1.PlanActionDestroy,
+				Details: details,
+			})
 		case changed:
-			out = append(out, v1.PlanChange{Object: object, Name: name, Node: node, Action: v1.PlanActionModify, Details: details})
+			out = append(out, v1.PlanChange{
+				Object:  object,
+				Name:    name,
+				Node:    node,
+				Action:  v1.PlanActionModify,
+				Details: details,
+			})
 		}
 	}
 	for _, n := range tx.Touched().Nodes {
@@ -104,11 +128,13 @@ func diff(tx *model.Tx) []v1.PlanChange {
 	for _, d := range tx.Touched().Definitions {
 		a, existed := base.Definitions.Get(d)
 		b, exists := tx.Definitions.Get(d)
-		add("resource-definition", d, "", existed, exists && (b.Deleting == nil || b.Rollback != nil), existed && exists && a != b, describeVolumes(a, b))
+		add("resource-definition", d, "", existed, exists && (b.Deleting == nil || b.Rollback != nil),
+			existed && exists && a != b, describeVolumes(a, b))
 		for _, r := range replicaNodes(base, tx.World, d) {
 			ra, existed := base.Resources.Get(d, r)
 			rb, exists := tx.Resources.Get(d, r)
-			add("resource", d, r, existed && ra.Deleting == nil, exists && rb.Deleting == nil, existed && exists && ra != rb, describePool(rb))
+			add("resource", d, r, existed && ra.Deleting == nil, exists && rb.Deleting == nil,
+				existed && exists && ra != rb, describePool(rb))
 		}
 	}
 	diffTables(base, tx.World, add)

@@ -135,7 +135,14 @@ func (s *Server) nodePlan(ctx context.Context, node string, set wire.Set) v1.Nod
 func planSteps(in []wire.PlanStep) []v1.PlanStep {
 	var out []v1.PlanStep
 	for _, st := range in {
-		step := v1.PlanStep{Resource: st.Resource, Layer: string(st.Layer), Command: st.Command, Reason: st.Reason, Effect: st.Effect, Destructive: st.Destructive}
+		step := v1.PlanStep{
+			Resource:    st.Resource,
+			Layer:       string(st.Layer),
+			Command:     st.Command,
+			Reason:      st.Reason,
+			Effect:      st.Effect,
+			Destructive: st.Destructive,
+		}
 		// A step that applies to the entire resource has no volume.
 		if nr := int32(st.Volume); nr >= 0 {
 			step.Volume = &nr

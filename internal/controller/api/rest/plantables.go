@@ -11,13 +11,20 @@ type addChange func(object, name, node string, existed, exists bool, changed boo
 
 // diffTables lists the changes to objects that do not directly cause work on any node.
 func diffTables(base, now *model.World, add addChange) {
-	diffTable(base.Controllers, now.Controllers, "controller", func(*model.Controller) []string { return []string{"controller"} }, add)
-	diffTable(base.PoolDefinitions, now.PoolDefinitions, "storage-pool-definition", func(p *model.PoolDefinition) []string { return []string{p.Name} }, add)
+	diffTable(base.Controllers, now.Controllers, "controller", func(*model.Controller) []string {
+		return []string{"controller"}
+	}, add)
+	diffTable(base.PoolDefinitions, now.PoolDefinitions, "storage-pool-definition",
+		func(p *model.PoolDefinition) []string { return []string{p.Name} }, add)
 	diffTable(base.Groups, now.Groups, "resource-group", func(g *model.Group) []string { return []string{g.Name} }, add)
-	diffTable(base.KeyValueStores, now.KeyValueStores, "key-value-store", func(k *model.KeyValueStore) []string { return []string{k.Name} }, add)
+	diffTable(base.KeyValueStores, now.KeyValueStores, "key-value-store", func(k *model.KeyValueStore) []string {
+		return []string{k.Name}
+	}, add)
 	diffFiles(base, now, add)
 	diffTable(base.Tokens, now.Tokens, "token", func(t *model.Token) []string { return []string{t.Key()} }, add)
-	diffTable(base.NodeConns, now.NodeConns, "node-connection", func(c *model.NodeConnection) []string { return []string{c.A, c.B} }, add)
+	diffTable(base.NodeConns, now.NodeConns, "node-connection", func(c *model.NodeConnection) []string {
+		return []string{c.A, c.B}
+	}, add)
 	diffTable(base.ResourceConns, now.ResourceConns, "resource-connection",
 		func(c *model.ResourceConnection) []string { return []string{c.Definition, c.A, c.B} }, add)
 }

@@ -27,7 +27,8 @@ func reactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, e
 		nodes, cmd.Name, cmd.Wait = in.Nodes, in.Resource, in.Wait
 		if err == nil && cmd.Verb == "evict" && cmd.Name == "" {
 			err = apierror.New(v1.FailInvalidRequest, "The request does not specify which services to evict.").
-				Because("field 'resource' is missing").Fix("Specify their configuration file; the status command lists the files.")
+				Because("field 'resource' is missing").
+				Fix("Specify their configuration file; the status command lists the files.")
 		}
 	case "disable", "enable", "restart":
 		var in v1.ReactorPluginRequest
@@ -35,14 +36,16 @@ func reactorCommand(r *http.Request) (nodes []string, cmd wire.ReactorRequest, e
 		nodes, cmd.Name, cmd.Now = in.Nodes, in.Config, in.Now
 		if err == nil && cmd.Name == "" {
 			err = apierror.New(v1.FailInvalidRequest, "The request does not specify which services to change.").
-				Because("field 'config' is missing").Fix("Specify their configuration file; the status command lists the files.")
+				Because("field 'config' is missing").
+				Fix("Specify their configuration file; the status command lists the files.")
 		}
 	default:
 		err = apierror.New(v1.FailInvalidRequest, "Unknown service command '%s'.", cmd.Verb).
 			Because("the path ends with an unknown verb").Fix("Use status, evict, disable, enable or restart.")
 	}
 	if err == nil && len(nodes) == 0 {
-		err = apierror.New(v1.FailInvalidRequest, "The request specifies no node.").Because("field 'nodes' is empty").Fix("Specify at least one node.")
+		err = apierror.New(v1.FailInvalidRequest, "The request specifies no node.").Because("field 'nodes' is empty").
+			Fix("Specify at least one node.")
 	}
 	return nodes, cmd, err
 }
@@ -62,7 +65,11 @@ func (s *Server) reactor(r *http.Request) (any, error) {
 		}
 	}
 	if isDryRun(r) && cmd.Verb != "status" {
-		return v1.Plan{Messages: []v1.ApiCallRc{apicall.Info(v1.Modified, "The command '"+cmd.Verb+"' would be run for the services on the nodes.")}}, nil
+		return v1.Plan{
+			Messages: []v1.ApiCallRc{
+				apicall.Info(v1.Modified, "The command '"+cmd.Verb+"' would be run for the services on the nodes."),
+			},
+		}, nil
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), reactorTimeout)
 	defer cancel()

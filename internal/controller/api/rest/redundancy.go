@@ -30,7 +30,8 @@ func redundancy(tx *model.Tx) []v1.RedundancyChange {
 		c := v1.RedundancyChange{Resource: d, Before: before.String(), After: after.String()}
 		switch now, _ := tx.Definitions.Get(d); {
 		case now != nil && now.Rollback != nil:
-			c.Warning = "the replicas would be recreated from snapshot '" + now.Rollback.Snapshot + "'; all data written since then would be lost"
+			c.Warning = "the replicas would be recreated from snapshot '" + now.Rollback.Snapshot +
+				"'; all data written since then would be lost"
 		case after.diskful == 0 && before.diskful > 0:
 			c.Warning = "the last replica of the data would be destroyed"
 		case before.unreplicated && after.diskful < before.diskful:

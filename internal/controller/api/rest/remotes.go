@@ -82,7 +82,8 @@ func checkSource(r *http.Request, address string) error {
 		}
 	}
 	return apierror.New(v1.FailAccessDeniedCommand, "Requests from %s are not accepted.", caller.Addr().Unmap()).
-		Because("the remote for that cluster has the address %s", u.Hostname()).Fix("Correct its address on this cluster with 'remote modify linstor'.")
+		Because("the remote for that cluster has the address %s", u.Hostname()).
+		Fix("Correct its address on this cluster with 'remote modify linstor'.")
 }
 
 // probeCluster queries the identity of another cluster. A failure is recorded but is not fatal, because the
@@ -101,5 +102,6 @@ func remoteError(err error) error {
 	if _, isAPIError := apierror.As(err); isAPIError || err == nil {
 		return err
 	}
-	return apierror.New(v1.FailInvalidBackupConfig, "Cannot use the remote.").Because("%v", err).Fix("Check that it is running and reachable from the controller.").Wrap(err)
+	return apierror.New(v1.FailInvalidBackupConfig, "Cannot use the remote.").Because("%v", err).
+		Fix("Check that it is running and reachable from the controller.").Wrap(err)
 }

@@ -28,7 +28,8 @@ func (s *Server) write(w http.ResponseWriter, status int, body any) int {
 	data, err := json.Marshal(body)
 	if err != nil {
 		s.cfg.Log.Error("cannot encode a response", "err", err)
-		http.Error(w, `[{"ret_code":-4611686018427386906,"message":"Cannot encode the response."}]`, http.StatusInternalServerError)
+		http.Error(w, `[{"ret_code":-4611686018427386906,"message":"Cannot encode the response."}]`,
+			http.StatusInternalServerError)
 		return 0
 	}
 	h := w.Header()
@@ -107,8 +108,13 @@ func (s *Server) reportUnexpected(r *http.Request, err error) v1.ApiCallRc {
 	}
 	id := s.cfg.Reports.Add(r.Method+" "+r.URL.Path, r.RemoteAddr, err, stack)
 	s.cfg.Log.Error("request failed unexpectedly", "op", r.Method+" "+r.URL.Path, "err", err, "report", id)
-	return v1.ApiCallRc{RetCode: v1.FailUnknownError, Message: "An unexpected error occurred; no changes are known to have been made.",
-		Cause: err.Error(), Correction: "See the error report and send it to the developers.", ErrorReportIDs: []string{id}}
+	return v1.ApiCallRc{
+		RetCode:        v1.FailUnknownError,
+		Message:        "An unexpected error occurred; no changes are known to have been made.",
+		Cause:          err.Error(),
+		Correction:     "See the error report and send it to the developers.",
+		ErrorReportIDs: []string{id},
+	}
 }
 
 // statusRecorder records the response status for metrics.

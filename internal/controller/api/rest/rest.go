@@ -203,7 +203,8 @@ func (s *Server) waitContext(r *http.Request) (context.Context, context.CancelFu
 		d, err := time.ParseDuration(q)
 		if err != nil || d < 0 {
 			return nil, nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid timeout.", q).
-				Because("query parameter 'wait' must be a duration").Fix("Use true, false, or a duration such as 30s.").WithStatus(http.StatusBadRequest)
+				Because("query parameter 'wait' must be a duration").
+				Fix("Use true, false, or a duration such as 30s.").WithStatus(http.StatusBadRequest)
 		}
 		wait = d
 	}

@@ -14,7 +14,9 @@ import (
 
 // takeSnapshots takes the snapshots that a change requested and then runs the second half of the change. It
 // continues even if the client disconnects.
-func (s *Server) takeSnapshots(r *http.Request, req *routes.Request) (rcs []v1.ApiCallRc, out engine.Outcome, err error) {
+func (s *Server) takeSnapshots(
+	r *http.Request, req *routes.Request,
+) (rcs []v1.ApiCallRc, out engine.Outcome, err error) {
 	ctx := context.WithoutCancel(r.Context())
 	req.SnapshotResult, err = s.cfg.Snapshots.Take(ctx, req.TakeSnapshots)
 	if err == nil && req.Then != nil {
@@ -35,7 +37,9 @@ func (s *Server) takeSnapshots(r *http.Request, req *routes.Request) (rcs []v1.A
 
 // finish runs the final step of a change once its condition holds. If the request times out first, the
 // controller runs the step in the background.
-func (s *Server) finish(ctx context.Context, r *http.Request, req *routes.Request) (rcs []v1.ApiCallRc, out engine.Outcome, err error) {
+func (s *Server) finish(
+	ctx context.Context, r *http.Request, req *routes.Request,
+) (rcs []v1.ApiCallRc, out engine.Outcome, err error) {
 	if s.cfg.Engine.Await(ctx, req.When) != nil {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The change is still in progress.",
 			Correction: "It continues in the background; see 'resource list'."}}, out, nil
@@ -55,14 +59,24 @@ func (s *Server) finish(ctx context.Context, r *http.Request, req *routes.Reques
 func consistencyRC(result routes.SnapshotResult) v1.ApiCallRc {
 	rc := v1.ApiCallRc{RetCode: v1.Created, Message: "All parts were taken at the same point in time."}
 	if result.FreezeError != "" {
-		rc = v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "A file system was not frozen, so the snapshot contains only the data that had been synced.",
-			Cause:      result.FreezeError,
-			Correction: "Take the snapshot again, with a higher Snapshot/MaxPause if the freeze timed out. Snapshot/FreezeFileSystem=false disables freezing."}
+		rc = v1.ApiCallRc{
+			RetCode: v1.MaskWarn,
+			Message: "A file system was not frozen, so the snapshot contains only the data that had been synced.",
+			Cause:   result.FreezeError,
+			Correction: "Take the snapshot again, with a higher Snapshot/MaxPause if the freeze timed out. " +
+				"Snapshot/FreezeFileSystem=false disables freezing.",
+		}
 	}
 	if len(result.Torn) > 0 {
-		rc = v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Parts of the snapshot may be from different points in time: '" + strings.Join(result.Torn, "', '") + "' remained writable while it was taken.",
-			Cause:      "Without the DRBD layer, writes cannot be suspended while the volumes are snapshotted one after another.",
-			Correction: "If the volumes must be consistent with each other, stop the application or freeze its file systems, and take the snapshot again."}
+		rc = v1.ApiCallRc{
+			RetCode: v1.MaskWarn,
+			Message: "Parts of the snapshot may be from different points in time: '" + strings.Join(result.Torn,
+				"', '") + "' remained writable while it was taken.",
+			Cause: "Without the DRBD layer, writes cannot be suspended while the volumes are snapshotted one " +
+				"after another.",
+			Correction: "If the volumes must be consistent with each other, " +
+				"stop the application or freeze its file systems, and take the snapshot again.",
+		}
 	}
 	if result.Suspended > 0 {
 		rc.Details = fmt.Sprintf("Writes were suspended for %.1f ms.", float64(result.Suspended.Microseconds())/1000)

@@ -49,7 +49,8 @@ func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
 		ms, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
 			return out, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid time.", text).
-				Because("query parameter 'since' is not a number").Fix("Specify a Unix time in milliseconds.").WithStatus(http.StatusBadRequest)
+				Because("query parameter 'since' is not a number").
+				Fix("Specify a Unix time in milliseconds.").WithStatus(http.StatusBadRequest)
 		}
 		out.since = time.UnixMilli(ms)
 	}
@@ -73,7 +74,7 @@ func (s *Server) sosRequest(r *http.Request) (sosRequest, error) {
 func sosNodes(w *model.World, q *routes.Request) (out []string) {
 	named, excluded := routes.NameFilter(q, "nodes"), routes.NameFilter(q, "exclude")
 	for n := range w.Nodes.All {
-		wanted := len(named) == 0 && len(q.List("rscs")) == 0 || named[model.Key(n.Name)]
+		wanted := (len(named) == 0 && len(q.List("rscs")) == 0) || named[model.Key(n.Name)]
 		for _, d := range q.List("rscs") {
 			_, has := w.Resources.Get(d, n.Name)
 			wanted = wanted || has
@@ -90,13 +91,17 @@ func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 	const mask = v1.MaskControllerConfig | v1.MaskCreate
 	req, err := s.sosRequest(r)
 	if err == nil && s.cfg.LogDir == "" {
-		err = apierror.New(v1.FailUnknownError, "Cannot write the report to a file.").Because("this controller stores no logs on disk").
+		err = apierror.New(v1.FailUnknownError, "Cannot write the report to a file.").
+			Because("this controller stores no logs on disk").
 			Fix("Use 'sos-report download'.")
 	}
 	now := s.cfg.Now()
 	path := filepath.Join(s.cfg.LogDir, sosreport.Name(now))
 	if err == nil && isDryRun(r) {
-		s.respondDone(w, r, mask, v1.ApiCallRc{RetCode: v1.Created, Message: "The report would be written to " + path + "."})
+		s.respondDone(w, r, mask, v1.ApiCallRc{
+			RetCode: v1.Created,
+			Message: "The report would be written to " + path + ".",
+		})
 		return
 	}
 	if err == nil {
@@ -106,8 +111,12 @@ func (s *Server) createSOS(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err, mask)
 		return
 	}
-	s.respondRCs(w, http.StatusCreated, mask, []v1.ApiCallRc{{RetCode: v1.Created, Message: "The report was written to " + path + " on the controller host.",
-		Details: "Secrets in the report are masked.", ObjRefs: map[string]string{"path": path}}})
+	s.respondRCs(w, http.StatusCreated, mask, []v1.ApiCallRc{{
+		RetCode: v1.Created,
+		Message: "The report was written to " + path + " on the controller host.",
+		Details: "Secrets in the report are masked.",
+		ObjRefs: map[string]string{"path": path},
+	}})
 }
 
 // downloadSOS streams an SOS report while it is generated.
@@ -129,7 +138,10 @@ func (s *Server) downloadSOS(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) writeSOS(ctx context.Context, to io.Writer, req sosRequest, now time.Time) error {
 	a := sosreport.NewArchive(to, now)
-	a.Add("", wire.CollectedFile{Name: "query-params", Data: []byte(strings.ReplaceAll(req.query.Encode(), "&", "\n") + "\n")})
+	a.Add("", wire.CollectedFile{
+		Name: "query-params",
+		Data: []byte(strings.ReplaceAll(req.query.Encode(), "&", "\n") + "\n"),
+	})
 	if req.controller {
 		a.Add("_Controller", s.controllerFiles(ctx, req)...)
 	}
@@ -166,7 +178,10 @@ func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []
 		err = offlineError(s.cfg.Engine.World(), node)
 	}
 	if err != nil {
-		a.Files = append(a.Files, wire.CollectedFile{Name: "satellite.io_exc", Data: redact.Text([]byte(err.Error() + "\n"))})
+		a.Files = append(a.Files, wire.CollectedFile{
+			Name: "satellite.io_exc",
+			Data: redact.Text([]byte(err.Error() + "\n")),
+		})
 	}
 	return append(a.Files, reports...)
 }
@@ -186,10 +201,12 @@ func (s *Server) reportFiles(node string, since time.Time) (out []wire.Collected
 // sosLists maps file names in an SOS report to the endpoints whose responses they contain.
 func sosLists() map[string]string {
 	return map[string]string{
-		"node-list.json": "/nodes", "stor-pool-list.json": "/view/storage-pools", "resource-group-list.json": "/resource-groups",
+		"node-list.json": "/nodes", "stor-pool-list.json": "/view/storage-pools",
+		"resource-group-list.json":      "/resource-groups",
 		"resource-definition-list.json": "/resource-definitions", "snapshot-list.json": "/view/snapshots",
-		"backup-queue-list.json": "/view/backup/queue", "view-resources.json": "/view/resources", "schedule-list.json": "/schedules",
-		"remote-list.json": "/remotes", "controller-properties.json": "/controller/properties",
+		"backup-queue-list.json": "/view/backup/queue", "view-resources.json": "/view/resources",
+		"schedule-list.json": "/schedules",
+		"remote-list.json":   "/remotes", "controller-properties.json": "/controller/properties",
 	}
 }
 
@@ -213,7 +230,10 @@ func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.Col
 			add(name, nil, fmt.Errorf("no such endpoint: GET %s", path))
 			continue
 		}
-		v, err := s.cfg.Routes[i].Read(w, &routes.Request{Query: url.Values{"with_volume_definitions": {"true"}}, Now: s.cfg.Now()})
+		v, err := s.cfg.Routes[i].Read(w, &routes.Request{
+			Query: url.Values{"with_volume_definitions": {"true"}},
+			Now:   s.cfg.Now(),
+		})
 		add(name, v, err)
 	}
 	add("linstorInfo", s.cfg.Version, nil)

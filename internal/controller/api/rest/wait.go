@@ -64,7 +64,7 @@ func pendingWorkOf(base, now *model.World, touched model.Touched, r *routes.Requ
 	}
 	sort.Slice(out.replicas, func(i, j int) bool {
 		a, b := out.replicas[i], out.replicas[j]
-		return a.definition < b.definition || a.definition == b.definition && a.node < b.node
+		return a.definition < b.definition || (a.definition == b.definition && a.node < b.node)
 	})
 	return out
 }
@@ -79,7 +79,8 @@ func snapshotRefs(base, now *model.World, definition string) []replicaRef {
 				continue
 			}
 			old, _ := desired.Snapshots(base, definition, n.Node)
-			if instruction, _ := desired.Snapshots(now, definition, n.Node); instruction.Fingerprint != old.Fingerprint {
+			if instruction, _ := desired.Snapshots(now, definition,
+				n.Node); instruction.Fingerprint != old.Fingerprint {
 				out = append(out, ref)
 			}
 		}
@@ -163,7 +164,7 @@ func isWorking(w *model.World, r replicaRef) bool {
 		return false
 	}
 	st, ok := w.ResourceStatus.Get(r.definition, r.node)
-	return !ok || st.Progress == model.ProgressWorking && !isDeletionBlocked(w, r)
+	return !ok || (st.Progress == model.ProgressWorking && !isDeletionBlocked(w, r))
 }
 
 // isDeletionBlocked reports whether a replica cannot be deleted yet because its data is still needed. That
@@ -207,7 +208,9 @@ func progress(w *model.World, r replicaRef) model.Progress {
 // hasImminentPhase reports whether a replica is part of a workflow whose next phase starts soon.
 func hasImminentPhase(w *model.World, res *model.Resource) bool {
 	d, ok := w.Definitions.Get(res.Definition)
-	return ok && slices.ContainsFunc(flows.Waits(w, d), func(f workflow.Wait) bool { return f.Soon && f.Concerns(res.Node) })
+	return ok && slices.ContainsFunc(flows.Waits(w, d), func(f workflow.Wait) bool {
+		return f.Soon && f.Concerns(res.Node)
+	})
 }
 
 // snapshotProgress returns a node's progress with its snapshots of a resource.
@@ -265,7 +268,11 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 		rc.ObjRefs = refs(r)
 		return rc
 	case p == model.ProgressReady:
-		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has applied the change to resource '" + r.definition + "'.", ObjRefs: refs(r)}
+		return v1.ApiCallRc{
+			RetCode: v1.Modified,
+			Message: "Node '" + r.node + "' has applied the change to resource '" + r.definition + "'.",
+			ObjRefs: refs(r),
+		}
 	}
 	cause := "waiting for the report of the last step"
 	if d, has := w.Definitions.Get(r.definition); ok && has {
@@ -273,8 +280,13 @@ func replicaOutcome(w *model.World, r replicaRef, timedOut bool) v1.ApiCallRc {
 			cause = e.Missing
 		}
 	}
-	rc := v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change to " + name + " is still in progress.", Cause: cause,
-		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.", ObjRefs: refs(r)}
+	rc := v1.ApiCallRc{
+		RetCode:    v1.WarnNoEffect,
+		Message:    "The change to " + name + " is still in progress.",
+		Cause:      cause,
+		Correction: "It continues in the background; see 'resource list -r " + r.definition + "'.",
+		ObjRefs:    refs(r),
+	}
 	waits := res.Deleting != nil && (len(desired.Initiators(w, res)) > 0 || isDeletionBlocked(w, r))
 	if !timedOut && !waits {
 		rc.Message = "The change to " + name + " was interrupted."
@@ -295,20 +307,34 @@ func snapshotOutcome(w *model.World, r replicaRef) v1.ApiCallRc {
 		rc.ObjRefs = refs(r)
 		return rc
 	case p == model.ProgressReady, p == model.ProgressDeleted:
-		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Node '" + r.node + "' has applied the change to the snapshots of resource '" + r.definition + "'.", ObjRefs: refs(r)}
+		return v1.ApiCallRc{
+			RetCode: v1.Modified,
+			Message: "Node '" + r.node + "' has applied the change to the snapshots of resource '" +
+				r.definition + "'.",
+			ObjRefs: refs(r),
+		}
 	}
-	return v1.ApiCallRc{RetCode: v1.WarnNoEffect, Message: "The change to the snapshots of resource '" + r.definition + "' on node '" + r.node + "' is still in progress.",
-		Correction: "It continues in the background; see 'explain resource " + r.definition + "'.", ObjRefs: refs(r)}
+	return v1.ApiCallRc{
+		RetCode: v1.WarnNoEffect,
+		Message: "The change to the snapshots of resource '" + r.definition + "' on node '" + r.node +
+			"' is still in progress.",
+		Correction: "It continues in the background; see 'explain resource " + r.definition + "'.",
+		ObjRefs:    refs(r),
+	}
 }
 
 // offlineOutcome returns the message for a change to a replica, or to the snapshots on a node, whose
 // satellite is offline.
 func offlineOutcome(w *model.World, r replicaRef, res *model.Resource) v1.ApiCallRc {
 	name := describe.ResourceName(r.definition, r.node)
-	rc := v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + r.node + "'.",
+	rc := v1.ApiCallRc{
+		RetCode:    v1.WarnNotConnected,
+		Message:    "No active connection to satellite '" + r.node + "'.",
 		Cause:      describe.OfflineReason(w, r.node),
 		Details:    "The change to " + name + " is saved and will be applied when the satellite reconnects.",
-		Correction: "See 'node list'; if the node is permanently lost, use 'node lost " + r.node + "'.", ObjRefs: refs(r)}
+		Correction: "See 'node list'; if the node is permanently lost, use 'node lost " + r.node + "'.",
+		ObjRefs:    refs(r),
+	}
 	if d, ok := w.Definitions.Get(r.definition); ok && res != nil && membership.IsDeletionDeferred(res) {
 		e := explanation.Replica(w, d, res)
 		rc.Details = "The deletion of " + name + " is saved but deferred: " + e.Reason + "."
@@ -319,17 +345,25 @@ func offlineOutcome(w *model.World, r replicaRef, res *model.Resource) v1.ApiCal
 
 func nodeOutcome(w *model.World, n string) v1.ApiCallRc {
 	if w.Online(n) {
-		rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Satellite of node '" + n + "' is online.", ObjRefs: map[string]string{"Node": n}}
+		rc := v1.ApiCallRc{
+			RetCode: v1.Modified,
+			Message: "Satellite of node '" + n + "' is online.",
+			ObjRefs: map[string]string{"Node": n},
+		}
 		if st, ok := w.NodeStatus.Get(n); ok && st.Host != nil {
 			rc.Details = render.Leftovers(st.Host.Leftovers)
 		}
 		return rc
 	}
 	if st, ok := w.NodeStatus.Get(n); !ok || st.State == model.ConnConnected {
-		return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "The satellite of node '" + n + "' has not responded yet; the controller is still connecting.",
-			Cause:      describe.OfflineReason(w, n),
-			Correction: "Check 'node list' in a moment. If the node remains offline, check its address and port, and that no firewall blocks the connection.",
-			ObjRefs:    map[string]string{"Node": n}}
+		return v1.ApiCallRc{
+			RetCode: v1.WarnNotConnected,
+			Message: "The satellite of node '" + n + "' has not responded yet; the controller is still connecting.",
+			Cause:   describe.OfflineReason(w, n),
+			Correction: "Check 'node list' in a moment. If the node remains offline, check its address and port, " +
+				"and that no firewall blocks the connection.",
+			ObjRefs: map[string]string{"Node": n},
+		}
 	}
 	return v1.ApiCallRc{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + n + "'.",
 		Cause:      describe.OfflineReason(w, n),
@@ -344,14 +378,22 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 	}
 	obj := map[string]string{"Node": p[0], "StorPoolDfn": p[1]}
 	if !w.Online(p[0]) {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNotConnected, Message: "No active connection to satellite '" + p[0] + "'; the storage pool was not checked.",
+		return []v1.ApiCallRc{{
+			RetCode:    v1.WarnNotConnected,
+			Message:    "No active connection to satellite '" + p[0] + "'; the storage pool was not checked.",
 			Cause:      describe.OfflineReason(w, p[0]),
-			Correction: describe.OfflineCorrection(w, p[0]) + " The pool will then be checked.", ObjRefs: obj}}
+			Correction: describe.OfflineCorrection(w, p[0]) + " The pool will then be checked.",
+			ObjRefs:    obj,
+		}}
 	}
 	st, ok := w.PoolStatus.Get(p[0], p[1])
 	switch {
 	case !ok:
-		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The storage pool has not been checked yet.", ObjRefs: obj}}
+		return []v1.ApiCallRc{{
+			RetCode: v1.WarnNoEffect,
+			Message: "The storage pool has not been checked yet.",
+			ObjRefs: obj,
+		}}
 	case st.Problem != nil:
 		rc := *st.Problem
 		// Report a warning and keep the pool, so that the user can repair the underlying storage.
@@ -359,8 +401,12 @@ func poolOutcome(w *model.World, p [2]string) []v1.ApiCallRc {
 		rc.ObjRefs = obj
 		return []v1.ApiCallRc{rc}
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: fmt.Sprintf("Node '%s' has checked storage pool '%s': %s of %s KiB are free.",
-		p[0], p[1], fmt.Sprint(st.FreeKiB), fmt.Sprint(st.TotalKiB)), ObjRefs: obj}}
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: fmt.Sprintf("Node '%s' has checked storage pool '%s': %s of %s KiB are free.",
+			p[0], p[1], fmt.Sprint(st.FreeKiB), fmt.Sprint(st.TotalKiB)),
+		ObjRefs: obj,
+	}}
 }
 
 // isSameInstruction reports whether a replica has the same desired state before and after a change.

@@ -121,7 +121,8 @@ func (u *unsupported) filter(f *v1.AutoSelectFilter) {
 }
 
 func (u *unsupported) snapshotName(name string) {
-	u.add(name != "", "dst_snap_name", "the snapshot keeps its name at the destination", "Give the source snapshot the desired name.")
+	u.add(name != "", "dst_snap_name", "the snapshot keeps its name at the destination",
+		"Give the source snapshot the desired name.")
 }
 
 func (u *unsupported) moveGroup(set bool) {

@@ -211,7 +211,7 @@ func HasProps(r *Request, props map[string]string) bool {
 			k = key
 		}
 		got, ok := props[k]
-		if !ok || exact && got != v {
+		if !ok || (exact && got != v) {
 			return false
 		}
 	}

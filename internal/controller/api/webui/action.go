@@ -176,7 +176,9 @@ func (s *Site) planOne(r *http.Request, call page.Call) (v1.Plan, []v1.ApiCallRc
 		return plan, nil
 	}
 	if status < http.StatusBadRequest {
-		return plan, []v1.ApiCallRc{{Message: fmt.Sprintf("The API returned %d %s without a plan.", status, http.StatusText(status))}}
+		return plan, []v1.ApiCallRc{
+			{Message: fmt.Sprintf("The API returned %d %s without a plan.", status, http.StatusText(status))},
+		}
 	}
 	return plan, messages(status, data)
 }
@@ -194,7 +196,7 @@ func (s *Site) execute(r *http.Request, calls []page.Call) (done, errs []v1.ApiC
 		failed := slices.ContainsFunc(all, isError)
 		for _, msg := range all {
 			// A change that was committed and then failed on a node has both kinds of messages.
-			if isError(msg) || !failed && status >= http.StatusMultipleChoices {
+			if isError(msg) || (!failed && status >= http.StatusMultipleChoices) {
 				errs = append(errs, msg)
 			} else {
 				done = append(done, msg)

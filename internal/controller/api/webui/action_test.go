@@ -37,23 +37,32 @@ func scriptedSite(t *testing.T, plan v1.Plan, status int, response any) http.Han
 // TestActionResults checks that the page reports the result of an action, which may fail even though its plan
 // succeeded.
 func TestActionResults(t *testing.T) {
-	stored, failed := v1.ApiCallRc{RetCode: v1.Modified, Message: "It was stored."}, v1.ApiCallRc{RetCode: v1.FailInvalidRequest, Message: "The disk is full."}
+	stored, failed := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "It was stored.",
+	}, v1.ApiCallRc{RetCode: v1.FailInvalidRequest, Message: "The disk is full."}
 	cases := map[string]struct {
 		status   int
 		response any
 		want     []string
 	}{
-		"rejected":                {400, []v1.ApiCallRc{failed}, []string{"Nothing was changed", "The disk is full.", "Update plan"}},
-		"committed, then failed":  {500, []v1.ApiCallRc{stored, failed}, []string{"Some changes failed", "The disk is full.", "It was stored."}},
-		"rejected by the gateway": {409, v1.GatewayError{Message: "The address is taken."}, []string{"Nothing was changed", "The address is taken."}},
-		"gateway target":          {201, v1.GatewayTarget{Name: "files"}, []string{"Done."}},
-		"clone":                   {201, v1.ResourceDefinitionCloneStarted{Messages: []*v1.ApiCallRc{&stored}}, []string{"It was stored."}},
+		"rejected": {400, []v1.ApiCallRc{failed},
+			[]string{"Nothing was changed", "The disk is full.", "Update plan"}},
+		"committed, then failed": {500, []v1.ApiCallRc{stored, failed},
+			[]string{"Some changes failed", "The disk is full.", "It was stored."}},
+		"rejected by the gateway": {409, v1.GatewayError{Message: "The address is taken."},
+			[]string{"Nothing was changed", "The address is taken."}},
+		"gateway target": {201, v1.GatewayTarget{Name: "files"}, []string{"Done."}},
+		"clone": {201, v1.ResourceDefinitionCloneStarted{Messages: []*v1.ApiCallRc{&stored}},
+			[]string{"It was stored."}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			h := scriptedSite(t, v1.Plan{}, c.status, c.response)
-			hash := regexp.MustCompile(`name="plan_hash" value="(\w+)"`).FindStringSubmatch(get(h, "/do/evacuate?node=n1").Body.String())
-			r, w := httptest.NewRequest("POST", "/do/evacuate", strings.NewReader("node=n1&step=do&plan_hash="+hash[1])), httptest.NewRecorder()
+			hash := regexp.MustCompile(`name="plan_hash" value="(\w+)"`).
+				FindStringSubmatch(get(h, "/do/evacuate?node=n1").Body.String())
+			r, w := httptest.NewRequest("POST", "/do/evacuate",
+				strings.NewReader("node=n1&step=do&plan_hash="+hash[1])), httptest.NewRecorder()
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			h.ServeHTTP(w, r)
 			for _, want := range c.want {
@@ -70,12 +79,22 @@ func TestActionResults(t *testing.T) {
 func TestPlanWarningsComeFirst(t *testing.T) {
 	plan := v1.Plan{Messages: []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No node has enough space."}}}
 	for i := range 100 {
-		plan.Changes = append(plan.Changes, v1.PlanChange{Object: "resource", Name: fmt.Sprint("vm", i), Action: v1.PlanActionModify})
-		plan.Redundancy = append(plan.Redundancy, v1.RedundancyChange{Resource: fmt.Sprint("vm", i), Before: "2 diskful, 1 diskless", After: "1 diskful"})
+		plan.Changes = append(plan.Changes, v1.PlanChange{
+			Object: "resource",
+			Name:   fmt.Sprint("vm", i),
+			Action: v1.PlanActionModify,
+		})
+		plan.Redundancy = append(plan.Redundancy, v1.RedundancyChange{
+			Resource: fmt.Sprint("vm", i),
+			Before:   "2 diskful, 1 diskless",
+			After:    "1 diskful",
+		})
 	}
 	plan.Redundancy[99].Warning = "only one replica would remain"
-	expanded, _, _ := strings.Cut(get(scriptedSite(t, plan, 200, nil), "/do/evacuate?node=n1").Body.String(), "<details")
-	for _, want := range []string{"No node has enough space.", "<b>vm99</b>: 2 diskful, 1 diskless → 1 diskful", "only one replica would remain"} {
+	expanded, _, _ := strings.Cut(get(scriptedSite(t, plan, 200, nil), "/do/evacuate?node=n1").
+		Body.String(), "<details")
+	for _, want := range []string{"No node has enough space.", "<b>vm99</b>: 2 diskful, 1 diskless → 1 diskful",
+		"only one replica would remain"} {
 		if !strings.Contains(expanded, want) {
 			t.Errorf("the expanded part of the plan does not contain %q: %s", want, expanded)
 		}

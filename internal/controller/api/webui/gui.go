@@ -27,7 +27,8 @@ func (s *Site) gui(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "same-origin")
 	switch {
 	case !s.hasGUI():
-		http.Error(w, "LINBIT's GUI is not installed: there is no index.html in the directory set in [webUi] directory. Holdfast's own web UI is at / on this address.", http.StatusNotFound)
+		http.Error(w, "LINBIT's GUI is not installed: there is no index.html in the directory set in [webUi] "+
+			"directory. Holdfast's own web UI is at / on this address.", http.StatusNotFound)
 	case r.URL.Path == "/ui":
 		http.Redirect(w, r, guiPath, http.StatusMovedPermanently)
 	case r.URL.Path != guiPath && strings.HasSuffix(r.URL.Path, "/"):

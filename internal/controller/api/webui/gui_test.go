@@ -15,7 +15,13 @@ import (
 func TestGUI(t *testing.T) {
 	files := fstest.MapFS{}
 	api := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
-	h, err := webui.New(webui.Config{State: state{model.NewWorld()}, GUI: files, API: api, Log: slog.New(slog.DiscardHandler), Now: time.Now})
+	h, err := webui.New(webui.Config{
+		State: state{model.NewWorld()},
+		GUI:   files,
+		API:   api,
+		Log:   slog.New(slog.DiscardHandler),
+		Now:   time.Now,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,5 +36,12 @@ func TestGUI(t *testing.T) {
 	expect(map[string]int{"/ui": 404, "/ui/": 404, "/uinode": 401})
 	files["index.html"] = &fstest.MapFile{Data: []byte("<p>GUI")}
 	files["assets/app.js"] = &fstest.MapFile{Data: []byte("go()")}
-	expect(map[string]int{"/ui": 301, "/ui/": 200, "/ui/assets/app.js": 200, "/ui/assets/": 404, "/ui/nosuch": 404, "/ui/../v1/nodes": 404})
+	expect(map[string]int{
+		"/ui":               301,
+		"/ui/":              200,
+		"/ui/assets/app.js": 200,
+		"/ui/assets/":       404,
+		"/ui/nosuch":        404,
+		"/ui/../v1/nodes":   404,
+	})
 }

@@ -21,7 +21,12 @@ func (s *Site) authorize(w http.ResponseWriter, r *http.Request) bool {
 	if status < http.StatusBadRequest {
 		return true
 	}
-	body := page.LoginPage{Errors: messages(status, data), Login: status == http.StatusUnauthorized, Passwords: s.cfg.Passwords, Next: s.returnURL(r)}
+	body := page.LoginPage{
+		Errors:    messages(status, data),
+		Login:     status == http.StatusUnauthorized,
+		Passwords: s.cfg.Passwords,
+		Next:      s.returnURL(r),
+	}
 	s.render(w, r, status, "login", page.Frame{Title: "Access denied", Body: body})
 	return false
 }
@@ -38,7 +43,10 @@ func (s *Site) isReadOnly(r *http.Request) bool {
 
 // showLogin shows the login form, so that a user who already has access can log in with a higher role.
 func (s *Site) showLogin(w http.ResponseWriter, r *http.Request) {
-	s.render(w, r, http.StatusOK, "login", page.Frame{Title: "Log in", Body: page.LoginPage{Login: true, Passwords: s.cfg.Passwords, Next: "/"}})
+	s.render(w, r, http.StatusOK, "login", page.Frame{
+		Title: "Log in",
+		Body:  page.LoginPage{Login: true, Passwords: s.cfg.Passwords, Next: "/"},
+	})
 }
 
 // returnURL returns the URL to continue at after a login. It includes the submitted form values, except for
@@ -62,7 +70,8 @@ func (s *Site) returnURL(r *http.Request) string {
 // login verifies a token, or a user name and password, against the API and stores the credentials in a
 // cookie.
 func (s *Site) login(w http.ResponseWriter, r *http.Request) {
-	name, token, next := strings.TrimSpace(r.PostFormValue("name")), strings.TrimSpace(r.PostFormValue("token")), r.PostFormValue("next")
+	name, token, next := strings.TrimSpace(r.PostFormValue("name")), strings.TrimSpace(r.PostFormValue("token")),
+		r.PostFormValue("next")
 	if !isLocalPath(next) {
 		next = "/"
 	}
@@ -73,16 +82,33 @@ func (s *Site) login(w http.ResponseWriter, r *http.Request) {
 	}
 	status, data := s.call(r, page.Call{Method: http.MethodGet, Path: "/v1/nodes"}, url.Values{"limit": {"1"}})
 	if status >= http.StatusBadRequest {
-		s.render(w, r, status, "login", page.Frame{Title: "Access denied", Body: page.LoginPage{Errors: messages(status, data), Login: true, Passwords: s.cfg.Passwords, Next: next}})
+		s.render(w, r, status, "login", page.Frame{
+			Title: "Access denied",
+			Body:  page.LoginPage{Errors: messages(status, data), Login: true, Passwords: s.cfg.Passwords, Next: next},
+		})
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Value: token, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{
+		Name:     tokenCookie,
+		Value:    token,
+		Path:     "/",
+		HttpOnly: true,
+		Secure:   r.TLS != nil,
+		SameSite: http.SameSiteStrictMode,
+	})
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
 // logout deletes the credentials cookie.
 func (s *Site) logout(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Path: "/", MaxAge: -1, HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{
+		Name:     tokenCookie,
+		Path:     "/",
+		MaxAge:   -1,
+		HttpOnly: true,
+		Secure:   r.TLS != nil,
+		SameSite: http.SameSiteStrictMode,
+	})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 

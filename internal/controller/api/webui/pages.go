@@ -24,10 +24,20 @@ func (s *Site) registerForms() {
 // registerPages registers the read-only pages.
 func (s *Site) registerPages() {
 	s.handlePage("/{$}", "overview", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Overview", Section: "/", Live: "all", Body: page.ShowOverview(f, s.cfg.State.Journal())}, true
+		return page.Frame{
+			Title:   "Overview",
+			Section: "/",
+			Live:    "all",
+			Body:    page.ShowOverview(f, s.cfg.State.Journal()),
+		}, true
 	})
 	s.handlePage("/volumes", "volumes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Volumes", Section: "/volumes", Live: "all", Body: page.ShowVolumes(f, page.ParseFilter(r.URL.Query()))}, true
+		return page.Frame{
+			Title:   "Volumes",
+			Section: "/volumes",
+			Live:    "all",
+			Body:    page.ShowVolumes(f, page.ParseFilter(r.URL.Query())),
+		}, true
 	})
 	s.handlePage("/volumes/{name}", "volume", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		v, ok := page.ShowVolume(f, r.PathValue("name"), s.cfg.State.Journal())
@@ -37,10 +47,20 @@ func (s *Site) registerPages() {
 		return page.Frame{Title: v.Name, Section: "/volumes", Live: "definition/" + v.Name, Body: v}, ok
 	})
 	s.handlePage("/nodes", "nodes", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Nodes", Section: "/nodes", Live: "all", Body: page.ShowNodes(f, page.ParseFilter(r.URL.Query()))}, true
+		return page.Frame{
+			Title:   "Nodes",
+			Section: "/nodes",
+			Live:    "all",
+			Body:    page.ShowNodes(f, page.ParseFilter(r.URL.Query())),
+		}, true
 	})
 	s.handlePage("/storage", "storage", func(f page.Facts, r *http.Request) (page.Frame, bool) {
-		return page.Frame{Title: "Storage", Section: "/storage", Live: "all", Body: page.ShowStorage(f, page.ParseFilter(r.URL.Query()))}, true
+		return page.Frame{
+			Title:   "Storage",
+			Section: "/storage",
+			Live:    "all",
+			Body:    page.ShowStorage(f, page.ParseFilter(r.URL.Query())),
+		}, true
 	})
 	s.handlePage("/storage/disks", "disks", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
 		found, errs := getJSON[[]v1.PhysicalStorage](s, r, "/v1/physical-storage")
@@ -63,7 +83,12 @@ func (s *Site) registerPages() {
 func (s *Site) registerProtectionPages() {
 	s.handlePage("/protection", "protection", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		planned, _ := getJSON[v1.ScheduledRscsList](s, r, "/v1/view/schedules-by-resource?active-only=true")
-		return page.Frame{Title: "Protection", Section: "/protection", Live: "all", Body: page.ShowProtection(f, page.ParseFilter(r.URL.Query()), planned.Data)}, true
+		return page.Frame{
+			Title:   "Protection",
+			Section: "/protection",
+			Live:    "all",
+			Body:    page.ShowProtection(f, page.ParseFilter(r.URL.Query()), planned.Data),
+		}, true
 	})
 	s.handlePage("/protection/exports", "exports", func(f page.Facts, _ *http.Request) (page.Frame, bool) {
 		return page.Frame{Title: "Exports", Section: "/protection", Live: "all", Body: page.ShowExports(f)}, true
@@ -74,7 +99,12 @@ func (s *Site) registerProtectionPages() {
 func (s *Site) registerAdminPages() {
 	s.handlePage("/activity", "activity", func(f page.Facts, r *http.Request) (page.Frame, bool) {
 		reports, _ := getJSON[[]v1.ErrorReport](s, r, "/v1/error-reports")
-		return page.Frame{Title: "Activity", Section: "/activity", Live: "all", Body: page.ShowActivity(f, s.cfg.State.Journal(), reports, page.ParseActivityFilter(r.URL.Query()))}, true
+		return page.Frame{
+			Title:   "Activity",
+			Section: "/activity",
+			Live:    "all",
+			Body:    page.ShowActivity(f, s.cfg.State.Journal(), reports, page.ParseActivityFilter(r.URL.Query())),
+		}, true
 	})
 	s.handlePage("/activity/reports/{name}", "report", func(_ page.Facts, r *http.Request) (page.Frame, bool) {
 		found, _ := getJSON[[]v1.ErrorReport](s, r, "/v1/error-reports/"+url.PathEscape(r.PathValue("name")))

@@ -33,7 +33,8 @@ func newVault() vault {
 // seal encrypts the value of an Authorization header together with an expiry time.
 func (v vault) seal(authorization string, now time.Time) string {
 	text := binary.BigEndian.AppendUint64(nil, uint64(now.Add(sessionLifetime).Unix()))
-	return sealedPrefix + base64.RawURLEncoding.EncodeToString(v.cipher.Seal(nil, nil, append(text, authorization...), nil))
+	return sealedPrefix +
+		base64.RawURLEncoding.EncodeToString(v.cipher.Seal(nil, nil, append(text, authorization...), nil))
 }
 
 // open decrypts a cookie. It returns false if the cookie was not sealed by this vault or has expired.

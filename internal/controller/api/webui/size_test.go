@@ -16,7 +16,10 @@ import (
 func largeCluster() *model.World {
 	created, placeCount := time.Unix(0, 0), v1.FlexInt(3)
 	tx := model.NewWorld().Begin(model.Env{Now: created})
-	tx.PutGroup(&model.Group{Name: "safe", Filter: v1.AutoSelectFilter{PlaceCount: &placeCount, StoragePoolList: []string{"pool"}}})
+	tx.PutGroup(&model.Group{
+		Name:   "safe",
+		Filter: v1.AutoSelectFilter{PlaceCount: &placeCount, StoragePoolList: []string{"pool"}},
+	})
 	for n := range 100 {
 		name := fmt.Sprintf("node-%d", n)
 		tx.PutNode(&model.Node{Name: name, Type: model.NodeSatellite})
@@ -27,11 +30,29 @@ func largeCluster() *model.World {
 	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 	for i := range 10_000 {
 		name := fmt.Sprintf("pvc-%08x-8d4c-4f3e-9b6e-5c1d2e3f4a5b", i*7919)
-		tx.PutDefinition(&model.Definition{Name: name, Group: "safe", Stack: stack, Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20}}})
+		tx.PutDefinition(&model.Definition{
+			Name:    name,
+			Group:   "safe",
+			Stack:   stack,
+			Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20}},
+		})
 		for k := range 3 {
 			node := fmt.Sprintf("node-%d", (i+k*33)%100)
-			tx.PutResource(&model.Resource{Definition: name, Node: node, Created: &created, Stack: stack, DRBD: &model.ReplicaDRBD{}, Volumes: []model.Volume{{Pool: "pool"}}})
-			tx.SetResourceStatus(&model.ResourceStatus{Definition: name, Node: node, Progress: model.ProgressReady, DRBD: &link.DRBDReport{}, Volumes: []model.VolumeStatus{{DiskState: "UpToDate"}}})
+			tx.PutResource(&model.Resource{
+				Definition: name,
+				Node:       node,
+				Created:    &created,
+				Stack:      stack,
+				DRBD:       &model.ReplicaDRBD{},
+				Volumes:    []model.Volume{{Pool: "pool"}},
+			})
+			tx.SetResourceStatus(&model.ResourceStatus{
+				Definition: name,
+				Node:       node,
+				Progress:   model.ProgressReady,
+				DRBD:       &link.DRBDReport{},
+				Volumes:    []model.VolumeStatus{{DiskState: "UpToDate"}},
+			})
 		}
 	}
 	return tx.Commit(1)
@@ -68,8 +89,10 @@ func TestFirstLoadSize(t *testing.T) {
 // BenchmarkPages renders each page of a cluster with 30,000 replicas, without a cached evaluation.
 func BenchmarkPages(b *testing.B) {
 	w := largeCluster()
-	for name, path := range map[string]string{"overview": "/", "volumes": "/volumes", "misplaced": "/volumes?state=misplaced", "nodes": "/nodes", "node": "/nodes/node-1",
-		"storage": "/storage", "groups": "/groups", "protection": "/protection", "activity": "/activity", "search": "/search?q=pvc-0"} {
+	for name, path := range map[string]string{"overview": "/", "volumes": "/volumes",
+		"misplaced": "/volumes?state=misplaced", "nodes": "/nodes", "node": "/nodes/node-1",
+		"storage": "/storage", "groups": "/groups", "protection": "/protection", "activity": "/activity",
+		"search": "/search?q=pvc-0"} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()

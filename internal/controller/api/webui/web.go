@@ -75,7 +75,14 @@ type Site struct {
 
 // New returns a Site.
 func New(cfg Config) (*Site, error) {
-	s := &Site{cfg: cfg, mux: http.NewServeMux(), files: map[string][]byte{}, notifier: newNotifier(), vault: newVault(), origin: http.NewCrossOriginProtection()}
+	s := &Site{
+		cfg:      cfg,
+		mux:      http.NewServeMux(),
+		files:    map[string][]byte{},
+		notifier: newNotifier(),
+		vault:    newVault(),
+		origin:   http.NewCrossOriginProtection(),
+	}
 	if cfg.Files == nil {
 		s.cfg.Files = view.Files()
 	}
@@ -118,7 +125,8 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Cannot read the form: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	if _, static := s.files[strings.TrimPrefix(r.URL.Path, "/web/")]; !static && r.URL.Path != "/web/login" && !s.authorize(w, r) {
+	if _, static := s.files[strings.TrimPrefix(r.URL.Path, "/web/")]; !static && r.URL.Path != "/web/login" &&
+		!s.authorize(w, r) {
 		return
 	}
 	s.mux.ServeHTTP(w, r)
@@ -127,7 +135,8 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // setSecurityHeaders restricts a page to the controller's own files and prevents other pages from embedding
 // it.
 func setSecurityHeaders(h http.Header) {
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'")
+	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; "+
+		"connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")

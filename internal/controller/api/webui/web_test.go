@@ -28,7 +28,10 @@ func (s state) Journal() []v1.JournalEntry { return nil }
 // newSite returns a web UI for a cluster. If token is not empty, the API requires it.
 func newSite(t testing.TB, w *model.World, token string) http.Handler {
 	t.Helper()
-	s, err := webui.New(webui.Config{State: state{w}, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return time.Unix(0, 0) },
+	s, err := webui.New(webui.Config{
+		State: state{w},
+		Log:   slog.New(slog.DiscardHandler),
+		Now:   func() time.Time { return time.Unix(0, 0) },
 		API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.URL.Path != "/v1/nodes" || r.URL.Query().Get("limit") == "":
@@ -36,7 +39,8 @@ func newSite(t testing.TB, w *model.World, token string) http.Handler {
 			case token != "" && r.Header.Get("Authorization") != "Bearer "+token:
 				w.WriteHeader(http.StatusUnauthorized)
 			}
-		})})
+		}),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,14 +55,22 @@ func get(h http.Handler, path string) *httptest.ResponseRecorder {
 
 func TestPagesAndAPI(t *testing.T) {
 	h := newSite(t, model.NewWorld(), "")
-	for path, want := range map[string]int{"/": 200, "/v1/nodes": http.StatusTeapot, "/metrics": http.StatusTeapot, "/health": http.StatusTeapot,
-		"/nosuch": http.StatusTeapot, "/web/style.css": 200, "/web/nosuch": 404} {
+	for path, want := range map[string]int{
+		"/":              200,
+		"/v1/nodes":      http.StatusTeapot,
+		"/metrics":       http.StatusTeapot,
+		"/health":        http.StatusTeapot,
+		"/nosuch":        http.StatusTeapot,
+		"/web/style.css": 200,
+		"/web/nosuch":    404,
+	} {
 		if got := get(h, path).Code; got != want {
 			t.Errorf("GET %s: status = %d, want %d", path, got, want)
 		}
 	}
 	page := get(h, "/")
-	if csp := page.Header().Get("Content-Security-Policy"); !strings.Contains(csp, "default-src 'none'") || strings.Contains(csp, "unsafe") {
+	if csp := page.Header().Get("Content-Security-Policy"); !strings.Contains(csp, "default-src 'none'") ||
+		strings.Contains(csp, "unsafe") {
 		t.Errorf("Content-Security-Policy = %q", csp)
 	}
 	if !strings.Contains(page.Body.String(), "Get started") {
@@ -81,7 +93,8 @@ func TestLogin(t *testing.T) {
 		return w
 	}
 	for _, path := range []string{"/", "/volumes", "/web/events", "/settings"} {
-		if got := get(h, path); got.Code != http.StatusUnauthorized || strings.Contains(got.Body.String(), "Get started") {
+		if got := get(h, path); got.Code != http.StatusUnauthorized ||
+			strings.Contains(got.Body.String(), "Get started") {
 			t.Errorf("GET %s: status = %d: %s", path, got.Code, got.Body)
 		}
 	}
@@ -90,7 +103,8 @@ func TestLogin(t *testing.T) {
 	if !strings.Contains(html.UnescapeString(denied), next) {
 		t.Errorf("the form input was lost: %s", denied)
 	}
-	if got := post("/web/login", url.Values{"token": {"guess"}, "next": {next}}); got.Code != http.StatusUnauthorized || len(got.Result().Cookies()) > 0 {
+	if got := post("/web/login", url.Values{"token": {"guess"}, "next": {next}}); got.Code != http.StatusUnauthorized ||
+		len(got.Result().Cookies()) > 0 {
 		t.Errorf("a wrong token was accepted: status = %d", got.Code)
 	}
 	got := post("/web/login", url.Values{"token": {"secret"}, "next": {next}})
@@ -102,7 +116,10 @@ func TestLogin(t *testing.T) {
 		t.Errorf("the cookie is not HttpOnly and SameSite=Strict: %v", c)
 	}
 	for _, external := range []string{"//evil.example", `/\evil.example`, "/\t/evil.example"} {
-		if to := post("/web/login", url.Values{"token": {"secret"}, "next": {external}}).Header().Get("Location"); to != "/" {
+		if to := post("/web/login", url.Values{
+			"token": {"secret"},
+			"next":  {external},
+		}).Header().Get("Location"); to != "/" {
 			t.Errorf("the login redirects to %q", to)
 		}
 	}
@@ -132,12 +149,18 @@ func TestLargeLoginFormIsRejected(t *testing.T) {
 // TestReadOnlyUser checks that a read-only user sees the actions but cannot start them.
 func TestReadOnlyUser(t *testing.T) {
 	api := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
-	h, err := webui.New(webui.Config{State: state{model.NewWorld()}, API: api, Log: slog.New(slog.DiscardHandler), Now: time.Now,
-		IsReadOnly: func(r *http.Request) bool { return r.Header.Get("Authorization") == "" }})
+	h, err := webui.New(webui.Config{
+		State:      state{model.NewWorld()},
+		API:        api,
+		Log:        slog.New(slog.DiscardHandler),
+		Now:        time.Now,
+		IsReadOnly: func(r *http.Request) bool { return r.Header.Get("Authorization") == "" },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body := get(h, "/nodes").Body.String(); strings.Contains(body, `href="/do/`) || !strings.Contains(body, "Add node") || !strings.Contains(body, "You have read-only access") {
+	if body := get(h, "/nodes").Body.String(); strings.Contains(body, `href="/do/`) ||
+		!strings.Contains(body, "Add node") || !strings.Contains(body, "You have read-only access") {
 		t.Errorf("a read-only user is offered actions, or the read-only notice is missing: %s", body)
 	}
 	r := httptest.NewRequest("GET", "/nodes", nil)
@@ -153,9 +176,19 @@ func TestReadOnlyUser(t *testing.T) {
 // shown in order.
 func TestConcurrentPlansKeepOrder(t *testing.T) {
 	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_ = json.NewEncoder(w).Encode(v1.Plan{Changes: []v1.PlanChange{{Action: v1.PlanActionDestroy, Object: "resource-definition", Name: path.Base(r.URL.Path)}}})
+		_ = json.NewEncoder(w).
+			Encode(v1.Plan{Changes: []v1.PlanChange{{
+				Action: v1.PlanActionDestroy,
+				Object: "resource-definition",
+				Name:   path.Base(r.URL.Path),
+			}}})
 	})
-	h, err := webui.New(webui.Config{State: state{model.NewWorld()}, API: api, Log: slog.New(slog.DiscardHandler), Now: time.Now})
+	h, err := webui.New(webui.Config{
+		State: state{model.NewWorld()},
+		API:   api,
+		Log:   slog.New(slog.DiscardHandler),
+		Now:   time.Now,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +199,8 @@ func TestConcurrentPlansKeepOrder(t *testing.T) {
 		want += name + " "
 	}
 	got := ""
-	for _, m := range regexp.MustCompile(`<b>(vm-\d+)</b>`).FindAllStringSubmatch(get(h, "/do/delete-volume?"+form.Encode()).Body.String(), -1) {
+	for _, m := range regexp.MustCompile(`<b>(vm-\d+)</b>`).
+		FindAllStringSubmatch(get(h, "/do/delete-volume?"+form.Encode()).Body.String(), -1) {
 		got += m[1] + " "
 	}
 	if got != want {
@@ -181,8 +215,10 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	tx := model.NewWorld().Begin(model.Env{})
 	tx.PutGroup(&model.Group{Name: "safe", Description: hostile})
 	h := newSite(t, tx.Commit(1), "")
-	for _, path := range []string{"/groups", "/search?q=" + url.QueryEscape(hostile), "/volumes/" + url.PathEscape(hostile), "/do/grow?volume=" + url.QueryEscape(hostile)} {
-		if body := get(h, path).Body.String(); strings.Contains(body, "<img") || strings.ContainsAny(body, "\x1b\u202e") || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
+	for _, path := range []string{"/groups", "/search?q=" + url.QueryEscape(hostile),
+		"/volumes/" + url.PathEscape(hostile), "/do/grow?volume=" + url.QueryEscape(hostile)} {
+		if body := get(h, path).Body.String(); strings.Contains(body, "<img") || strings.ContainsAny(body,
+			"\x1b\u202e") || !strings.Contains(body, "&lt;img src=x&gt;\ufffd[2J\ufffdgnp.exe") {
 			t.Errorf("%s: %s", path, body)
 		}
 	}

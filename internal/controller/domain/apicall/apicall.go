@@ -46,8 +46,11 @@ func Deleted(object, uuid string, refs ...string) v1.ApiCallRc {
 
 // Missing returns the warning for deleting an object that does not exist.
 func Missing(object string, refs ...string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "The specified " + object + " does not exist; nothing was deleted.",
-		ObjRefs: refMap("", refs)}
+	return v1.ApiCallRc{
+		RetCode: v1.WarnNotFound,
+		Message: "The specified " + object + " does not exist; nothing was deleted.",
+		ObjRefs: refMap("", refs),
+	}
 }
 
 // Info returns an informational response entry.

@@ -8,7 +8,9 @@ import (
 
 // ModifyProps atomically applies a modification to an object's properties. It returns the new properties and
 // one response entry per changed key.
-func ModifyProps(class prop.Class, current, override map[string]string, remove, namespaces []string) (map[string]string, []v1.ApiCallRc, error) {
+func ModifyProps(
+	class prop.Class, current, override map[string]string, remove, namespaces []string,
+) (map[string]string, []v1.ApiCallRc, error) {
 	if err := volumekey.CheckProps(override); err != nil {
 		return nil, nil, err
 	}

@@ -52,7 +52,8 @@ func New(objects map[string]int64, manifests map[string]Manifest) Catalog {
 		out.Backups = append(out.Backups, b)
 	}
 	slices.SortFunc(out.Backups, func(a, b Backup) int {
-		return cmp.Or(cmp.Compare(a.Manifest.DataTime(), b.Manifest.DataTime()), cmp.Compare(a.Manifest.Started, b.Manifest.Started),
+		return cmp.Or(cmp.Compare(a.Manifest.DataTime(), b.Manifest.DataTime()),
+			cmp.Compare(a.Manifest.Started, b.Manifest.Started),
 			cmp.Compare(a.ID(), b.ID()))
 	})
 	for _, key := range slices.Sorted(maps.Keys(objects)) {
@@ -153,7 +154,8 @@ func (c *Catalog) ForResource(resource, snapshot string) []*Backup {
 	var out []*Backup
 	for i := range c.Backups {
 		b := &c.Backups[i]
-		if strings.EqualFold(b.Resource, resource) && (snapshot == "" || strings.EqualFold(b.SnapshotName(), snapshot)) {
+		if strings.EqualFold(b.Resource, resource) &&
+			(snapshot == "" || strings.EqualFold(b.SnapshotName(), snapshot)) {
 			out = append(out, b)
 		}
 	}

@@ -14,10 +14,24 @@ func TestNames(t *testing.T) {
 		name         backupmanifest.Name
 		meta, volume string
 	}{
-		{backupmanifest.Name{Resource: "db", Time: "back_20261218_160639"}, "db_back_20261218_160639.meta", "db_00000_back_20261218_160639"},
-		{backupmanifest.Name{Resource: "a_b-c", Time: "back_20261218_160639", Suffix: "-west"}, "a_b-c_back_20261218_160639-west.meta", "a_b-c_00000_back_20261218_160639-west"},
-		{backupmanifest.Name{Resource: "db", Time: "back_20261218_160639", Snapshot: "by.hand"}, "db_back_20261218_160639^by.hand.meta", "db_00000_back_20261218_160639^by.hand"},
-		{backupmanifest.Name{Resource: "my_back_20200101_000000", Time: "back_20261218_160639"}, "my_back_20200101_000000_back_20261218_160639.meta", "my_back_20200101_000000_00000_back_20261218_160639"},
+		{backupmanifest.Name{
+			Resource: "db",
+			Time:     "back_20261218_160639",
+		}, "db_back_20261218_160639.meta", "db_00000_back_20261218_160639"},
+		{backupmanifest.Name{
+			Resource: "a_b-c",
+			Time:     "back_20261218_160639",
+			Suffix:   "-west",
+		}, "a_b-c_back_20261218_160639-west.meta", "a_b-c_00000_back_20261218_160639-west"},
+		{backupmanifest.Name{
+			Resource: "db",
+			Time:     "back_20261218_160639",
+			Snapshot: "by.hand",
+		}, "db_back_20261218_160639^by.hand.meta", "db_00000_back_20261218_160639^by.hand"},
+		{backupmanifest.Name{
+			Resource: "my_back_20200101_000000",
+			Time:     "back_20261218_160639",
+		}, "my_back_20200101_000000_back_20261218_160639.meta", "my_back_20200101_000000_00000_back_20261218_160639"},
 	} {
 		if c.name.ManifestKey() != c.meta || c.name.Volume("", 0) != c.volume {
 			t.Errorf("%+v is formatted as %s and %s", c.name, c.name.ManifestKey(), c.name.Volume("", 0))
@@ -31,7 +45,8 @@ func TestNames(t *testing.T) {
 			t.Errorf("%s is parsed as %+v %q %d", c.volume, got, layer, nr)
 		}
 	}
-	if _, layer, nr, ok := backupmanifest.ParseVolume("db.meta_00003_back_20261218_160639"); !ok || layer != ".meta" || nr != 3 {
+	if _, layer, nr, ok := backupmanifest.ParseVolume("db.meta_00003_back_20261218_160639"); !ok ||
+		layer != ".meta" || nr != 3 {
 		t.Errorf("an auxiliary device is parsed as %q %d", layer, nr)
 	}
 	for _, other := range []string{"photo.jpg", "db.meta", "db_back_2026.meta", "x_back_20261218_160639.meta"} {
@@ -54,7 +69,10 @@ func linstorManifest(resource, basedOn, volume string) string {
 
 // TestChain parses manifests written by LINSTOR and follows the chain of incrementals.
 func TestChain(t *testing.T) {
-	full, inc := backupmanifest.Name{Resource: "db", Time: "back_20261218_160639"}, backupmanifest.Name{Resource: "db", Time: "back_20261218_160700"}
+	full, inc := backupmanifest.Name{
+		Resource: "db",
+		Time:     "back_20261218_160639",
+	}, backupmanifest.Name{Resource: "db", Time: "back_20261218_160700"}
 	objects, manifests := map[string]int64{"photo.jpg": 5}, map[string]backupmanifest.Manifest{}
 	for n, base := range map[backupmanifest.Name]string{full: "", inc: full.ManifestKey()} {
 		m, err := backupmanifest.Parse([]byte(linstorManifest("db", base, n.Volume("", 0))))
@@ -63,7 +81,8 @@ func TestChain(t *testing.T) {
 		}
 		objects[n.ManifestKey()], objects[n.Volume("", 0)], manifests[n.ManifestKey()] = 1, 100, m
 		v, _ := m.Storage(0)
-		if !slices.Equal(m.Stack(), []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}) || v.Usable != 69632 || v.Pool.Name != "thin" {
+		if !slices.Equal(m.Stack(), []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}) || v.Usable != 69632 ||
+			v.Pool.Name != "thin" {
 			t.Errorf("parsed as %v, %+v", m.Stack(), v)
 		}
 		if encoded, err := json.Marshal(m); err != nil || !json.Valid(encoded) {

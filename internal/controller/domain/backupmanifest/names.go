@@ -58,7 +58,8 @@ func (n Name) SnapshotName() string {
 
 var (
 	manifestKeyPattern = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?\.meta$`)
-	volumeKeyPattern   = regexp.MustCompile(`^([A-Za-z0-9_-]{2,48}?)(\..+)?_([0-9]{5})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?$`)
+	volumeKeyPattern   = regexp.MustCompile(
+		`^([A-Za-z0-9_-]{2,48}?)(\..+)?_([0-9]{5})_(back_[0-9]{8}_[0-9]{6})([^^]*?)(?:\^(.*))?$`)
 	// volumeInfix matches the part of a data object's key between the resource name and the timestamp.
 	volumeInfix = regexp.MustCompile(`^(\.[a-z_-]+)?_[0-9]{5}_$`)
 )

@@ -55,8 +55,20 @@ func Create(tx *model.Tx, in Spec) (*model.Definition, []v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	d := &model.Definition{Name: n, ExternalName: in.External, UUID: tx.NewUUID(), Group: group, Props: props, Stack: stack,
-		DRBD: model.DRBDDefinition{PeerSlots: in.PeerSlots, Port: in.Port, Secret: in.Secret, Transport: in.Transport}}
+	d := &model.Definition{
+		Name:         n,
+		ExternalName: in.External,
+		UUID:         tx.NewUUID(),
+		Group:        group,
+		Props:        props,
+		Stack:        stack,
+		DRBD: model.DRBDDefinition{
+			PeerSlots: in.PeerSlots,
+			Port:      in.Port,
+			Secret:    in.Secret,
+			Transport: in.Transport,
+		},
+	}
 	if in.PeerSlots != 0 {
 		if f := name.CheckPeerSlots(in.PeerSlots); f != nil {
 			return nil, nil, f
@@ -83,8 +95,10 @@ func chooseName(tx *model.Tx, in Spec) (string, error) {
 	if in.External != "" {
 		for d := range tx.Definitions.All {
 			if d.ExternalName == in.External {
-				return "", apierror.New(v1.FailExistsExternalName, "A resource definition with the external name '%s' already exists.", in.External).
-					Because("it belongs to resource definition '%s'", d.Name).Fix("Use another external name.").Ref("RscDfn", d.Name)
+				return "", apierror.New(v1.FailExistsExternalName,
+					"A resource definition with the external name '%s' already exists.", in.External).
+					Because("it belongs to resource definition '%s'", d.Name).
+					Fix("Use another external name.").Ref("RscDfn", d.Name)
 			}
 		}
 	}
@@ -101,7 +115,9 @@ func chooseName(tx *model.Tx, in Spec) (string, error) {
 	}
 	f := apicall.Exists(v1.FailExistsResourceDefinition, describe.DefinitionName(old.Name)).Ref("RscDfn", old.Name)
 	if old.Deleting != nil {
-		f.Because("it is still being deleted").Fix("Wait until the deletion has completed; 'resource list -r %s -a' shows the remaining replicas.", old.Name)
+		f.Because("it is still being deleted").
+			Fix("Wait until the deletion has completed; 'resource list -r %s -a' shows the remaining replicas.",
+				old.Name)
 	}
 	return "", f
 }
@@ -153,7 +169,8 @@ type VolumeSpec struct {
 func CreateVolume(tx *model.Tx, definition string, in VolumeSpec) (*model.VolumeDefinition, error) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition), "RscDfn", definition)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition),
+			"RscDfn", definition)
 	}
 	if d.Deleting != nil {
 		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
@@ -181,7 +198,15 @@ func CreateVolume(tx *model.Tx, definition string, in VolumeSpec) (*model.Volume
 	if err := prepareEncryption(tx, in, props); err != nil {
 		return nil, err
 	}
-	v := model.VolumeDefinition{Number: nr, UUID: tx.NewUUID(), SizeKiB: in.SizeKiB, Gross: in.Gross, Encrypted: in.Encrypted, Props: props, Minor: -1}
+	v := model.VolumeDefinition{
+		Number:    nr,
+		UUID:      tx.NewUUID(),
+		SizeKiB:   in.SizeKiB,
+		Gross:     in.Gross,
+		Encrypted: in.Encrypted,
+		Props:     props,
+		Minor:     -1,
+	}
 	if err := drbdalloc.PrepareVolumeDefinition(tx.World, d, &v, in.Minor); err != nil {
 		return nil, err
 	}
@@ -243,7 +268,8 @@ func extendReplicas(tx *model.Tx, d *model.Definition, v model.VolumeDefinition,
 			pool = model.DefaultDisklessPool
 		}
 		if _, ok := tx.Pools.Get(r.Node, pool); !ok {
-			return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(r.Node, pool), "Node", r.Node, "StorPoolDfn", pool).
+			return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(r.Node, pool), "Node", r.Node,
+				"StorPoolDfn", pool).
 				Because("the new volume's replica on node '%s' needs it", r.Node)
 		}
 		next := *r
@@ -271,7 +297,8 @@ func chooseNumber(d *model.Definition, requested *int) (int, error) {
 		return 0, f
 	}
 	if _, used := d.Volume(*requested); used {
-		return 0, apicall.Exists(v1.FailExistsVolumeDefinition, describe.VolumeDefinitionName(d.Name, *requested)).Ref("RscDfn", d.Name)
+		return 0, apicall.Exists(v1.FailExistsVolumeDefinition, describe.VolumeDefinitionName(d.Name, *requested)).
+			Ref("RscDfn", d.Name)
 	}
 	return *requested, nil
 }
@@ -284,7 +311,8 @@ func CheckSize(kib int64) error {
 	switch {
 	case kib <= 0:
 		return apierror.New(v1.FailInvalidVolumeSize, "%d KiB is not a valid volume size.", kib).
-			Because("field 'size_kib' must be greater than 0").Fix("Specify the size in KiB; the command line accepts units such as 10G.")
+			Because("field 'size_kib' must be greater than 0").
+			Fix("Specify the size in KiB; the command line accepts units such as 10G.")
 	case kib > maxSizeKiB:
 		return apierror.New(v1.FailInvalidVolumeSize, "%d KiB is too large for a volume.", kib).
 			Because("field 'size_kib' must not exceed %d (1 PiB)", int64(maxSizeKiB)).Fix("Use several volumes.")

@@ -130,7 +130,13 @@ func paths(a, b *replica, props map[string]string) []link.DRBDPath {
 		nicA, okA := a.node.Interface(ends[name][0])
 		nicB, okB := b.node.Interface(ends[name][1])
 		if okA && okB {
-			out = append(out, link.DRBDPath{Name: name, AddressA: nicA.Address, PortA: a.port(), AddressB: nicB.Address, PortB: b.port()})
+			out = append(out, link.DRBDPath{
+				Name:     name,
+				AddressA: nicA.Address,
+				PortA:    a.port(),
+				AddressB: nicB.Address,
+				PortB:    b.port(),
+			})
 		}
 	}
 	return out

@@ -46,14 +46,24 @@ func Resource(w *model.World, r *model.Resource) link.Resource {
 	return out
 }
 
-func volume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) link.Volume {
+func volume(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) link.Volume {
 	pending := !v.Created && !v.TakeOver && MayCreateVolumes(r)
 	out := link.Volume{
-		Number: v.Number, UUID: v.UUID, Pool: v.Pool, SizeKiB: vd.SizeKiB, Gross: vd.Gross,
-		Create: pending && (r.Deleting == nil || shouldDelete(w, r)), Delete: shouldDelete(w, r) || vd.Deleting != nil,
+		Number:        v.Number,
+		UUID:          v.UUID,
+		Pool:          v.Pool,
+		SizeKiB:       vd.SizeKiB,
+		Gross:         vd.Gross,
+		Create:        pending && (r.Deleting == nil || shouldDelete(w, r)),
+		Delete:        shouldDelete(w, r) || vd.Deleting != nil,
 		DataElsewhere: shouldDelete(w, r) && vd.Deleting == nil && dataOutlivesInitiator(w, d, r, v),
-		Drop:          r.Toggle == model.ToggleRemoving, Props: withInheritedProps(w, r, v, volumeProps(w, d, vd, r, v)), Parts: parts(v),
-		Format: v.Format && r.Deleting == nil && vd.Deleting == nil, TakeOver: v.TakeOver,
+		Drop:          r.Toggle == model.ToggleRemoving,
+		Props:         withInheritedProps(w, r, v, volumeProps(w, d, vd, r, v)),
+		Parts:         parts(v),
+		Format:        v.Format && r.Deleting == nil && vd.Deleting == nil,
+		TakeOver:      v.TakeOver,
 	}
 	owned := v.Created && !v.TakeOver
 	inactivePlainVolume := r.Inactive && owned && len(r.Stack) == 1
@@ -62,7 +72,12 @@ func volume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *m
 		out.Release, out.Create = ok && p.Locked(), false
 	}
 	if v.From != nil && out.Create {
-		out.From = &link.Origin{Resource: v.From.Definition, Snapshot: v.From.Snapshot, UUID: v.From.UUID, Source: v.From.Source}
+		out.From = &link.Origin{
+			Resource: v.From.Definition,
+			Snapshot: v.From.Snapshot,
+			UUID:     v.From.UUID,
+			Source:   v.From.Source,
+		}
 	}
 	addLUKS(w, r, v, &out)
 	return out
@@ -104,13 +119,16 @@ func parts(v model.Volume) []link.Part {
 }
 
 // volumeProps returns the effective storage properties of a volume.
-func volumeProps(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) map[string]string {
+func volumeProps(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) map[string]string {
 	in := w.AddVolume(w.AddReplica(w.VolumeScope(d, &vd), r.Node, r.Props), &v)
 	return mergeNamespaces(volumeNamespaces, in.StorageOptions()...)
 }
 
 // volumeNamespaces lists the property namespaces that layers and providers on a node use.
-var volumeNamespaces = []string{"StorDriver/", "Writecache/", "Cache/", "BCache/", "FileSystem/", "Luks/", "NVMe/", "EBS/", "sys/fs/"}
+var volumeNamespaces = []string{"StorDriver/", "Writecache/", "Cache/", "BCache/", "FileSystem/", "Luks/", "NVMe/",
+	"EBS/", "sys/fs/"}
 
 // Pool returns the instruction for one storage pool. It includes the properties that the pool inherits from
 // its definition, its node and the controller.
@@ -124,7 +142,13 @@ func Pool(w *model.World, p *model.Pool) link.Pool {
 		// Other satellites would store the password on their disks.
 		maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, "StorDriver/RemoteSpdk/") })
 	}
-	return link.Pool{Name: p.Name, Kind: p.Kind, Backing: p.Props[model.KeyPoolBacking], Remote: remoteOf(w, p), Props: props}
+	return link.Pool{
+		Name:    p.Name,
+		Kind:    p.Kind,
+		Backing: p.Props[model.KeyPoolBacking],
+		Remote:  remoteOf(w, p),
+		Props:   props,
+	}
 }
 
 // mergeNamespaces returns the effective properties of some namespaces. It omits the pool's backing storage,

@@ -103,13 +103,17 @@ func peersToForget(d *model.Definition, r *model.Resource) map[int]int64 {
 // isVolumeWithheld reports whether a newly added volume must be withheld from a diskless replica for now. If
 // that replica is Primary, DRBD would not let the volume's first disk become UpToDate next to a diskless
 // Primary that has not seen its data. The same applies to a replica whose disk has failed.
-func isVolumeWithheld(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) bool {
+func isVolumeWithheld(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) bool {
 	isNew := !v.Created && !vd.Initialized
 	deleting := vd.Deleting != nil || r.Deleting != nil
 	if r.DRBD == nil || !isNew || deleting {
 		return false
 	}
-	if !slices.ContainsFunc(d.Volumes, func(o model.VolumeDefinition) bool { return o.Initialized && o.Deleting == nil }) {
+	if !slices.ContainsFunc(d.Volumes, func(o model.VolumeDefinition) bool {
+		return o.Initialized && o.Deleting == nil
+	}) {
 		return false
 	}
 	return membership.IsFullyDiskless(r) || hasSkipDisk(newScope(w, d).replica(r))
@@ -147,7 +151,9 @@ func hasSkipDisk(m *replica) bool {
 	return prop.Bool(keySkipDisk, false, m.props.PoolAndResourceOptions()...)
 }
 
-func drbdVolume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) link.DRBDVolume {
+func drbdVolume(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) link.DRBDVolume {
 	out := link.DRBDVolume{Number: v.Number, Minor: vd.Minor}
 	if membership.IsFullyDiskless(r) {
 		return out
@@ -168,7 +174,9 @@ func drbdVolume(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 }
 
 // resizeStep returns the node's part in a resize, once the devices below DRBD have been resized.
-func resizeStep(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume) *link.DRBDGrow {
+func resizeStep(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+) *link.DRBDGrow {
 	resize := vd.Resize
 	if resize == nil || resize.Step == link.GrowStorage || r.Inactive {
 		return nil

@@ -64,8 +64,16 @@ func step(t testing.TB, w *model.World, change func(tx *model.Tx) error) (*model
 func cluster(t testing.TB) *model.World {
 	w, _ := step(t, model.NewWorld(), func(tx *model.Tx) error {
 		for i, n := range []string{"alpha", "bravo", "charlie", "delta"} {
-			tx.PutNode(&model.Node{Name: n, UUID: n, Type: model.NodeSatellite, Props: map[string]string{"NodeUname": n + ".example"},
-				Interfaces: []model.NetInterface{{Name: "default", Address: fmt.Sprintf("10.0.0.%d", i+1)}, {Name: "fast", Address: fmt.Sprintf("10.1.0.%d", i+1)}}})
+			tx.PutNode(&model.Node{
+				Name:  n,
+				UUID:  n,
+				Type:  model.NodeSatellite,
+				Props: map[string]string{"NodeUname": n + ".example"},
+				Interfaces: []model.NetInterface{{
+					Name:    "default",
+					Address: fmt.Sprintf("10.0.0.%d", i+1),
+				}, {Name: "fast", Address: fmt.Sprintf("10.1.0.%d", i+1)}},
+			})
 			tx.PutPool(&model.Pool{Node: n, Name: "thin", Kind: v1.ProviderKindLvmThin})
 			tx.PutPool(&model.Pool{Node: n, Name: "thick", Kind: v1.ProviderKindLvm})
 			tx.PutPool(&model.Pool{Node: n, Name: model.DefaultDisklessPool, Kind: v1.ProviderKindDiskless})
@@ -75,7 +83,10 @@ func cluster(t testing.TB) *model.World {
 		if err != nil {
 			return err
 		}
-		_, err = definition.CreateVolume(tx, "web", definition.VolumeSpec{SizeKiB: 1 << 20, Props: map[string]string{"DrbdCurrentGi": "A0B1C2D3E4F50616"}})
+		_, err = definition.CreateVolume(tx, "web", definition.VolumeSpec{
+			SizeKiB: 1 << 20,
+			Props:   map[string]string{"DrbdCurrentGi": "A0B1C2D3E4F50616"},
+		})
 		return err
 	})
 	return w
@@ -85,8 +96,14 @@ func add(t testing.TB, w *model.World, pool string, diskless model.DisklessKind,
 	t.Helper()
 	w, _ = step(t, w, func(tx *model.Tx) error {
 		for _, n := range nodes {
-			if _, err := replica.Add(tx, replica.Spec{Definition: "web", Node: n, Pool: pool, Diskless: diskless, Stack: drbdStack,
-				DRBD: drbdalloc.Request{AddedNodes: nodes}}); err != nil {
+			if _, err := replica.Add(tx, replica.Spec{
+				Definition: "web",
+				Node:       n,
+				Pool:       pool,
+				Diskless:   diskless,
+				Stack:      drbdStack,
+				DRBD:       drbdalloc.Request{AddedNodes: nodes},
+			}); err != nil {
 				return err
 			}
 		}
@@ -107,7 +124,8 @@ func instruction(t *testing.T, w *model.World, node string) link.Resource {
 // TestThreeReplicas checks the instructions for the nodes of a newly spawned resource.
 func TestThreeReplicas(t *testing.T) {
 	w := add(t, cluster(t), "thin", model.Diskful, "alpha", "bravo", "charlie")
-	golden(t, "three.json", []link.Resource{instruction(t, w, "alpha"), instruction(t, w, "bravo"), instruction(t, w, "charlie")})
+	golden(t, "three.json", []link.Resource{instruction(t, w, "alpha"), instruction(t, w, "bravo"),
+		instruction(t, w, "charlie")})
 }
 
 // startModes returns how the metadata of the first volume is initialized on each node.
@@ -131,7 +149,14 @@ func allowMixing(t *testing.T, w *model.World) *model.World {
 		next.Props = map[string]string{"AllowMixingStoragePoolDriver": "True", desired.KeyExactSize: "True"}
 		tx.PutDefinition(&next)
 		for _, n := range []string{"Alpha", "Bravo"} {
-			tx.SetNodeStatus(&model.NodeStatus{Node: n, Host: &model.HostInfo{Layers: drbdStack, LayerSet: map[v1.LayerType]bool{}, Versions: map[string]string{"drbd": "9.2.18"}}})
+			tx.SetNodeStatus(&model.NodeStatus{
+				Node: n,
+				Host: &model.HostInfo{
+					Layers:   drbdStack,
+					LayerSet: map[v1.LayerType]bool{},
+					Versions: map[string]string{"drbd": "9.2.18"},
+				},
+			})
 		}
 		return nil
 	})
@@ -165,7 +190,9 @@ func TestStartMode(t *testing.T) {
 			return add(t, markInitialized(add(t, cluster(t), "thin", "", "alpha")), "thin", "", "bravo")
 		},
 			map[string]string{"alpha": "skip", "bravo": "full"}},
-		"later, before a report": {func() *model.World { return add(t, add(t, cluster(t), "thin", "", "alpha"), "thin", "", "bravo") },
+		"later, before a report": {func() *model.World {
+			return add(t, add(t, cluster(t), "thin", "", "alpha"), "thin", "", "bravo")
+		},
 			map[string]string{"alpha": "skip", "bravo": "full"}},
 		"diskless first": {func() *model.World {
 			return add(t, add(t, cluster(t), "", model.DRBDDiskless, "alpha"), "thin", "", "bravo")
@@ -199,7 +226,10 @@ func TestStartMode(t *testing.T) {
 // own, and the other replicas wait for its data.
 func TestNewVolumeWithRecreatedWinner(t *testing.T) {
 	w := add(t, cluster(t), "thin", "", "alpha", "bravo")
-	for deletions, want := range []map[string]string{{"alpha": "skip", "bravo": "skip"}, {"alpha": "winner", "bravo": "full"}} {
+	for deletions, want := range []map[string]string{{
+		"alpha": "skip",
+		"bravo": "skip",
+	}, {"alpha": "winner", "bravo": "full"}} {
 		out, _ := step(t, w, func(tx *model.Tx) error {
 			r, _ := tx.Resources.Get("web", "alpha")
 			recreated := *r

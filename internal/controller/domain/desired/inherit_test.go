@@ -32,26 +32,56 @@ func TestInheritance(t *testing.T) {
 		nd.Volumes[0].Props = maps.Clone(d.Volumes[0].Props)
 		nd.Volumes[0].Props[disk] = "3"
 		tx.PutDefinition(&nd)
-		tx.PutNodeConn(&model.NodeConnection{A: "alpha", B: "bravo", Props: map[string]string{net: "4", "Paths/fast/alpha": "fast", "Paths/fast/bravo": "fast"}})
-		tx.PutResourceConn(&model.ResourceConnection{Definition: "web", A: "alpha", B: "bravo", Props: map[string]string{"DrbdOptions/PeerDevice/c-max-rate": "5"}})
+		tx.PutNodeConn(&model.NodeConnection{
+			A:     "alpha",
+			B:     "bravo",
+			Props: map[string]string{net: "4", "Paths/fast/alpha": "fast", "Paths/fast/bravo": "fast"},
+		})
+		tx.PutResourceConn(&model.ResourceConnection{
+			Definition: "web",
+			A:          "alpha",
+			B:          "bravo",
+			Props:      map[string]string{"DrbdOptions/PeerDevice/c-max-rate": "5"},
+		})
 		return nil
 	})
 	got := instruction(t, w, "alpha").DRBD
 	over := func(value, from string) link.DRBDOverride { return link.DRBDOverride{Value: value, From: from} }
 	want := link.DRBD{
-		Disk:    []link.DRBDOption{{Name: "al-extents", Value: "2", Overrides: []link.DRBDOverride{over("1", "C")}}},
-		Net:     []link.DRBDOption{{Name: "max-buffers", Value: "2", Overrides: []link.DRBDOverride{over("1", "C")}}},
-		Options: []link.DRBDOption{{Name: "quorum", Value: "majority", Overrides: []link.DRBDOverride{over("off", "C")}}},
-		Connections: []link.DRBDConnection{{A: "alpha", B: "bravo",
-			Net:        []link.DRBDOption{{Name: "max-buffers", Value: "4", Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")}}},
+		Disk: []link.DRBDOption{{Name: "al-extents", Value: "2", Overrides: []link.DRBDOverride{over("1", "C")}}},
+		Net:  []link.DRBDOption{{Name: "max-buffers", Value: "2", Overrides: []link.DRBDOverride{over("1", "C")}}},
+		Options: []link.DRBDOption{{
+			Name:      "quorum",
+			Value:     "majority",
+			Overrides: []link.DRBDOverride{over("off", "C")},
+		}},
+		Connections: []link.DRBDConnection{{
+			A: "alpha",
+			B: "bravo",
+			Net: []link.DRBDOption{{
+				Name:      "max-buffers",
+				Value:     "4",
+				Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")},
+			}},
 			PeerDevice: []link.DRBDOption{{Name: "c-max-rate", Value: "5"}},
-			Paths:      []link.DRBDPath{{Name: "fast", AddressA: "10.1.0.1", PortA: 7000, AddressB: "10.1.0.2", PortB: 7000}}}},
+			Paths: []link.DRBDPath{{
+				Name:     "fast",
+				AddressA: "10.1.0.1",
+				PortA:    7000,
+				AddressB: "10.1.0.2",
+				PortB:    7000,
+			}},
+		}},
 	}
 	have := link.DRBD{Disk: got.Disk, Net: got.Net, Options: got.Options, Connections: got.Connections}
 	if diff := cmp.Diff(want, have); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	wantVolumeOptions := map[int][]link.DRBDOption{0: {{Name: "al-extents", Value: "3", Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")}}}}
+	wantVolumeOptions := map[int][]link.DRBDOption{0: {{
+		Name:      "al-extents",
+		Value:     "3",
+		Overrides: []link.DRBDOverride{over("2", "RG (grp)"), over("1", "C")},
+	}}}
 	if diff := cmp.Diff(wantVolumeOptions, got.Nodes[0].VolumeOptions); diff != "" {
 		t.Errorf("volume options (-want +got):\n%s", diff)
 	}
@@ -105,7 +135,9 @@ func TestAffectedInstructions(t *testing.T) {
 			return resource(tx, "bravo", func(r *model.Resource) { r.Toggle = model.ToggleRemoving })
 		}, "bravo "},
 		"disk option on the replica": {func(tx *model.Tx) error {
-			return resource(tx, "bravo", func(r *model.Resource) { r.Props = map[string]string{"DrbdOptions/Disk/al-updates": "no"} })
+			return resource(tx, "bravo", func(r *model.Resource) {
+				r.Props = map[string]string{"DrbdOptions/Disk/al-updates": "no"}
+			})
 		}, "bravo "},
 		"auxiliary property on the replica": {func(tx *model.Tx) error {
 			return resource(tx, "bravo", func(r *model.Resource) { r.Props = map[string]string{"Aux/a": "b"} })
@@ -116,24 +148,44 @@ func TestAffectedInstructions(t *testing.T) {
 		"preferred nic": {func(tx *model.Tx) error {
 			return node(tx, "bravo", func(n *model.Node) { n.Props["PrefNic"] = "fast" })
 		}, all},
-		"auxiliary property on the node": {func(tx *model.Tx) error { return node(tx, "bravo", func(n *model.Node) { n.Props["Aux/a"] = "b" }) }, ""},
+		"auxiliary property on the node": {func(tx *model.Tx) error {
+			return node(tx, "bravo", func(n *model.Node) { n.Props["Aux/a"] = "b" })
+		}, ""},
 		"other node": {func(tx *model.Tx) error {
 			return node(tx, "delta", func(n *model.Node) { n.Props["PrefNic"] = "fast" })
 		}, ""},
 		"pool": {func(tx *model.Tx) error {
-			tx.PutPool(&model.Pool{Node: "bravo", Name: "thin", Kind: "LVM_THIN", Props: map[string]string{"PrefNic": "fast"}})
+			tx.PutPool(&model.Pool{
+				Node:  "bravo",
+				Name:  "thin",
+				Kind:  "LVM_THIN",
+				Props: map[string]string{"PrefNic": "fast"},
+			})
 			return nil
 		}, all},
 		"node connection": {func(tx *model.Tx) error {
-			tx.PutNodeConn(&model.NodeConnection{A: "alpha", B: "bravo", Props: map[string]string{"DrbdOptions/Net/ping-int": "3"}})
+			tx.PutNodeConn(&model.NodeConnection{
+				A:     "alpha",
+				B:     "bravo",
+				Props: map[string]string{"DrbdOptions/Net/ping-int": "3"},
+			})
 			return nil
 		}, "alpha bravo "},
 		"resource connection": {func(tx *model.Tx) error {
-			tx.PutResourceConn(&model.ResourceConnection{Definition: "web", A: "bravo", B: "charlie", Props: map[string]string{"DrbdOptions/Net/ping-int": "3"}})
+			tx.PutResourceConn(&model.ResourceConnection{
+				Definition: "web",
+				A:          "bravo",
+				B:          "charlie",
+				Props:      map[string]string{"DrbdOptions/Net/ping-int": "3"},
+			})
 			return nil
 		}, "bravo charlie "},
 		"group": {func(tx *model.Tx) error {
-			tx.PutGroup(&model.Group{Name: "grp", UUID: "grp", Props: map[string]string{"DrbdOptions/Handlers/fence-peer": "x"}})
+			tx.PutGroup(&model.Group{
+				Name:  "grp",
+				UUID:  "grp",
+				Props: map[string]string{"DrbdOptions/Handlers/fence-peer": "x"},
+			})
 			return nil
 		}, all},
 	} {

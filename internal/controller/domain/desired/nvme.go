@@ -27,11 +27,17 @@ const defaultNVMePort = 4420
 // nvme returns the NVMe over Fabrics settings of a replica, or nil if it does not use NVMe.
 func nvme(w *model.World, d *model.Definition, r *model.Resource) *link.NVMe {
 	initiator := r.Diskless == model.NVMeInitiator
-	if !model.HasLayer(r.Stack, v1.LayerTypeNvme) || membership.IsDiskless(r) && !initiator {
+	if !model.HasLayer(r.Stack, v1.LayerTypeNvme) || (membership.IsDiskless(r) && !initiator) {
 		return nil
 	}
 	levels := w.Scope(d).DefinitionOptions()
-	out := &link.NVMe{Subsystem: subsystemPrefix + d.Name, Initiator: initiator, Transport: "rdma", Port: defaultNVMePort, Identity: d.UUID}
+	out := &link.NVMe{
+		Subsystem: subsystemPrefix + d.Name,
+		Initiator: initiator,
+		Transport: "rdma",
+		Port:      defaultNVMePort,
+		Identity:  d.UUID,
+	}
 	if t := prop.NonEmpty("NVMe/TRType", levels...); t != "" {
 		out.Transport = strings.ToLower(t)
 	}
@@ -128,7 +134,7 @@ func withInheritedProps(w *model.World, r *model.Resource, v model.Volume, props
 func Initiators(w *model.World, target *model.Resource) []string {
 	n, known := w.Nodes.Get(target.Node)
 	ebs := known && n.Type == model.NodeEBSTarget
-	if target.Diskless != model.Diskful || !ebs && !model.HasLayer(target.Stack, v1.LayerTypeNvme) {
+	if target.Diskless != model.Diskful || (!ebs && !model.HasLayer(target.Stack, v1.LayerTypeNvme)) {
 		return nil
 	}
 	var out []string

@@ -112,7 +112,8 @@ func (s *scope) volumeOptions(m *replica) map[int][]link.DRBDOption {
 			continue
 		}
 		in := s.volumeScope(m, &vd)
-		opts := options("DrbdOptions/Disk/", in.DiskOptions(), prop.Volume, prop.Resource, prop.VolumeDefinition, prop.VolumeGroup, prop.Node)
+		opts := options("DrbdOptions/Disk/", in.DiskOptions(), prop.Volume, prop.Resource, prop.VolumeDefinition,
+			prop.VolumeGroup, prop.Node)
 		if opts != nil {
 			if out == nil {
 				out = map[int][]link.DRBDOption{}

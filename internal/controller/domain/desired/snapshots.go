@@ -55,10 +55,17 @@ func snapshots(w *model.World, d *model.Definition, definition, node string) []l
 	var out []link.Snapshot
 	for s := range w.Snapshots.Under(definition) {
 		n, has := s.On(node)
-		if !has || n.Incoming && n.Deleting == nil {
+		if !has || (n.Incoming && n.Deleting == nil) {
 			continue
 		}
-		snapshot := link.Snapshot{Name: s.Name, UUID: n.UUID, Create: n.Created == nil && !n.TakeOver && n.Deleting == nil, TakeOver: n.TakeOver, Delete: n.Deleting != nil, Group: s.Group}
+		snapshot := link.Snapshot{
+			Name:     s.Name,
+			UUID:     n.UUID,
+			Create:   n.Created == nil && !n.TakeOver && n.Deleting == nil,
+			TakeOver: n.TakeOver,
+			Delete:   n.Deleting != nil,
+			Group:    s.Group,
+		}
 		for _, dev := range n.Devices {
 			snapshot.Volumes = append(snapshot.Volumes, devices(w, d, node, dev, snapshot.Create)...)
 		}
@@ -68,7 +75,9 @@ func snapshots(w *model.World, d *model.Definition, definition, node string) []l
 }
 
 // devices returns the data device and the auxiliary devices of one snapshot volume.
-func devices(w *model.World, d *model.Definition, node string, dev model.SnapshotDevice, create bool) []link.SnapshotVolume {
+func devices(
+	w *model.World, d *model.Definition, node string, dev model.SnapshotDevice, create bool,
+) []link.SnapshotVolume {
 	data := link.SnapshotVolume{Number: dev.Number, UUID: dev.UUID, Source: dev.Source, Pool: dev.Pool}
 	if create && d != nil {
 		data.Props = driverProps(w, d, node, dev.Number)

@@ -22,9 +22,13 @@ func (d *doctor) offerSurvivors() {
 		}
 	}
 	// Among nodes with the same data, prefer a node that is in use.
-	slices.SortStableFunc(candidates, func(a, b *NodeFacts) int { return -cmp.Compare(survivorPriority(a), survivorPriority(b)) })
+	slices.SortStableFunc(candidates, func(a, b *NodeFacts) int {
+		return -cmp.Compare(survivorPriority(a), survivorPriority(b))
+	})
 	for _, n := range candidates {
-		if slices.ContainsFunc(d.out.Choices, func(c v1.DoctorChoice) bool { return slices.Contains(c.SameData, n.Node) }) {
+		if slices.ContainsFunc(d.out.Choices, func(c v1.DoctorChoice) bool {
+			return slices.Contains(c.SameData, n.Node)
+		}) {
 			continue
 		}
 		if c := d.choiceFor(n); len(c.Victims) > 0 {

@@ -57,7 +57,8 @@ func (d *doctor) checkNode(n *NodeFacts) {
 	}
 	switch {
 	case !n.Reachable:
-		report(v1.DoctorUnreachable, "%s is unreachable (%s). The state of its data is unknown.", n.Node, cmp.Or(n.UnreachableReason, "unknown reason"))
+		report(v1.DoctorUnreachable, "%s is unreachable (%s). The state of its data is unknown.",
+			n.Node, cmp.Or(n.UnreachableReason, "unknown reason"))
 		return
 	case !n.Running:
 		report(v1.DoctorDown, "The DRBD resource is down on %s.", n.Node)
@@ -80,7 +81,8 @@ func (d *doctor) checkNode(n *NodeFacts) {
 		}
 		explanation := explainDiskState(v)
 		if source, kib := n.incompleteResync(nr); kib > 0 {
-			explanation = fmt.Sprintf("DRBD finished the resync from %s with %d KiB still out of sync. Delete this replica and create it again to start a full resync", source, kib)
+			explanation = fmt.Sprintf("DRBD finished the resync from %s with %d KiB still out of sync. "+
+				"Delete this replica and create it again to start a full resync", source, kib)
 		}
 		report(v1.DoctorDisk, "The disk of volume %d on %s is %s: %s.", nr, n.Node, v.Disk, explanation)
 	}
@@ -89,7 +91,8 @@ func (d *doctor) checkNode(n *NodeFacts) {
 // isSyncTarget reports whether DRBD is resyncing the given volume to n.
 func (n *NodeFacts) isSyncTarget(nr int) bool {
 	for _, l := range n.Links {
-		if r := l.Volumes[nr].Replication; l.State == drbd.Connected && (r == drbd.SyncTarget || r == drbd.PausedSyncT) {
+		if r := l.Volumes[nr].Replication; l.State == drbd.Connected &&
+			(r == drbd.SyncTarget || r == drbd.PausedSyncT) {
 			return true
 		}
 	}
@@ -118,22 +121,45 @@ func (d *doctor) checkReplicas() {
 	}
 	for _, nr := range slices.Sorted(maps.Keys(hasUpToDate)) {
 		if len(syncTargets[nr]) > 0 {
-			d.addFinding(v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: syncTargets[nr],
-				Message: fmt.Sprintf("DRBD is resyncing volume %d on %s; no action is needed. If the resync makes no progress for more than a minute, the satellite reconnects to the sync source.", nr, describe.List(syncTargets[nr]))})
+			d.addFinding(v1.DoctorFinding{
+				Kind:  v1.DoctorResync,
+				Nodes: syncTargets[nr],
+				Message: fmt.Sprintf("DRBD is resyncing volume %d on %s; no action is needed. "+
+					"If the resync makes no progress for more than a minute, "+
+					"the satellite reconnects to the sync source.", nr, describe.List(syncTargets[nr])),
+			})
 		}
 		if !hasUpToDate[nr] && d.allOutdatedAndIdentical(nr) {
-			d.addFinding(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: diskfulNodes, Message: fmt.Sprintf(
-				"All diskful replicas of volume %d are connected and identical, but all are Outdated, so the volume cannot be used. This can happen when a disconnected Primary reconnects to its peers in an unfavorable order.", nr)})
+			d.addFinding(v1.DoctorFinding{
+				Kind:  v1.DoctorNoUpToDateReplica,
+				Nodes: diskfulNodes,
+				Message: fmt.Sprintf(
+					"All diskful replicas of volume %d are connected and identical, but all are Outdated, "+
+						"so the volume cannot be used. This can happen when a disconnected Primary reconnects to its "+
+						"peers in an unfavorable order.", nr),
+			})
 			continue
 		}
 		if n := d.soleOutdatedNode(); !hasUpToDate[nr] && n != nil {
-			d.addFinding(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: diskfulNodes, Message: fmt.Sprintf(
-				"%s has the last diskful replica of volume %d, and it is Outdated: it may have missed writes on other nodes. No replica is left to resync from.", n.Node, nr)})
+			d.addFinding(v1.DoctorFinding{
+				Kind:  v1.DoctorNoUpToDateReplica,
+				Nodes: diskfulNodes,
+				Message: fmt.Sprintf(
+					"%s has the last diskful replica of volume %d, and it is Outdated: "+
+						"it may have missed writes on other nodes. No replica is left to resync from.", n.Node, nr),
+			})
 			continue
 		}
 		if !hasUpToDate[nr] {
-			d.addFinding(v1.DoctorFinding{Kind: v1.DoctorNoUpToDateReplica, Nodes: diskfulNodes, Message: fmt.Sprintf(
-				"No reachable node has an UpToDate replica of volume %d. %sBring back the node that was Primary most recently. If that is not possible, restore from a backup. Holdfast does not force a replica to UpToDate.", nr, detachedDiskAdvice(detached[nr]))})
+			d.addFinding(v1.DoctorFinding{
+				Kind:  v1.DoctorNoUpToDateReplica,
+				Nodes: diskfulNodes,
+				Message: fmt.Sprintf(
+					"No reachable node has an UpToDate replica of volume %d. "+
+						"%sBring back the node that was Primary most recently. If that is not possible, "+
+						"restore from a backup. Holdfast does not force a replica to UpToDate.",
+					nr, detachedDiskAdvice(detached[nr])),
+			})
 		}
 	}
 }
@@ -143,7 +169,9 @@ func detachedDiskAdvice(nodes []string) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The latest data may exist only on the detached disk on %s. Do not delete that replica. Repair the disk and delete the property DrbdOptions/SkipDisk there, so that the disk is attached again. ", describe.List(nodes))
+	return fmt.Sprintf("The latest data may exist only on the detached disk on %s. Do not delete that replica. "+
+		"Repair the disk and delete the property DrbdOptions/SkipDisk there, so that the disk is attached again. ",
+		describe.List(nodes))
 }
 
 // quorumCause explains why votes are missing. A node that has lost its disk does not count even though it is
@@ -183,7 +211,9 @@ func explainDiskState(v VolumeFacts) string {
 		return "a resync was interrupted or has not started; it continues once an UpToDate replica is connected"
 	case drbd.DiskConsistent:
 		if v.Quorum == drbd.Yes {
-			return "DRBD has not made it UpToDate since the Primary was lost, although the node has quorum. It recovers when the former Primary is back. Alternatively, stop the application that uses the volume and run drbdadm primary followed by drbdadm secondary for the resource on this node"
+			return "DRBD has not made it UpToDate since the Primary was lost, although the node has quorum. " +
+				"It recovers when the former Primary is back. Alternatively, stop the application that uses the " +
+				"volume and run drbdadm primary followed by drbdadm secondary for the resource on this node"
 		}
 		return "DRBD cannot determine whether other nodes have newer data until it connects to them"
 	case drbd.DiskDiskless, drbd.DiskFailed:

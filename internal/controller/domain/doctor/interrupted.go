@@ -18,8 +18,10 @@ func (d *doctor) resolveInterruptedResync(p *pair) (reason string) {
 		if target, source := ends[0], ends[1]; d.isInterruptedResync(target, source) {
 			p.relation = relationBehind
 			p.behind[target.Node] = true
-			p.details = []string{fmt.Sprintf("A resync of %s was interrupted; %s has the missing data.", target.Node, source.Node)}
-			return fmt.Sprintf("the replica on %s is Inconsistent and has no writes of its own, and all UpToDate replicas have the same data as %s", target.Node, source.Node)
+			p.details = []string{fmt.Sprintf("A resync of %s was interrupted; %s has the missing data.",
+				target.Node, source.Node)}
+			return fmt.Sprintf("the replica on %s is Inconsistent and has no writes of its own, "+
+				"and all UpToDate replicas have the same data as %s", target.Node, source.Node)
 		}
 	}
 	return ""
@@ -39,7 +41,8 @@ func (d *doctor) isInterruptedResync(target, source *NodeFacts) bool {
 			// An UpToDate disk may have writes of its own.
 			return false
 		}
-		if v.Disk != drbd.DiskInconsistent || source.Volumes[nr].Disk != drbd.DiskUpToDate || !d.isConfirmedByPeers(nr, target, source) {
+		if v.Disk != drbd.DiskInconsistent || source.Volumes[nr].Disk != drbd.DiskUpToDate ||
+			!d.isConfirmedByPeers(nr, target, source) {
 			return false
 		}
 	}

@@ -19,13 +19,23 @@ func (d *doctor) checkDisklessMismatch() {
 		if disk == nil {
 			continue
 		}
-		d.addFinding(v1.DoctorFinding{Kind: v1.DoctorDisklessMismatch, Nodes: []string{n.Node}, Message: fmt.Sprintf(
-			"%s is diskless and does not accept volume %d on %s as UpToDate, because it has seen a different data generation.", n.Node, nr, disk.Node)})
+		d.addFinding(v1.DoctorFinding{
+			Kind:  v1.DoctorDisklessMismatch,
+			Nodes: []string{n.Node},
+			Message: fmt.Sprintf(
+				"%s is diskless and does not accept volume %d on %s as UpToDate, "+
+					"because it has seen a different data generation.", n.Node, nr, disk.Node),
+		})
 		if n.inUse() || len(d.facts.Uninspected) > 0 || !d.hasLatestData(disk) {
 			continue
 		}
-		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorRestart, Node: n.Node, Peer: disk.Node,
-			Reason: fmt.Sprintf("%s is diskless and not in use, and all diskful nodes are reachable, so any newer data that it has seen no longer exists", n.Node)})
+		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{
+			Kind: v1.DoctorRestart,
+			Node: n.Node,
+			Peer: disk.Node,
+			Reason: fmt.Sprintf("%s is diskless and not in use, and all diskful nodes are reachable, "+
+				"so any newer data that it has seen no longer exists", n.Node),
+		})
 	}
 }
 

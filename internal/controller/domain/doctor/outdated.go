@@ -35,8 +35,12 @@ func (d *doctor) offerMarkUpToDate() {
 		return
 	}
 	if source, peer := d.inSyncWithAll(outdated...); source != nil {
-		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{Kind: v1.DoctorMarkUpToDate, Node: source.Node, Peer: peer.Node,
-			Reason: "all diskful replicas are connected, unused and have the same data, so none is newer"})
+		d.out.SafeActions = append(d.out.SafeActions, v1.DoctorAction{
+			Kind:   v1.DoctorMarkUpToDate,
+			Node:   source.Node,
+			Peer:   peer.Node,
+			Reason: "all diskful replicas are connected, unused and have the same data, so none is newer",
+		})
 	}
 }
 
@@ -73,8 +77,12 @@ func (d *doctor) allOutdatedAndIdentical(nr int) bool {
 func (d *doctor) inSyncWithAll(volumes ...int) (node, peer *NodeFacts) {
 	for i := range d.facts.Nodes {
 		n := &d.facts.Nodes[i]
-		pairs := slices.DeleteFunc(slices.Clone(d.pairs), func(p *pair) bool { return !p.includes(n) || p.disklessNode() != nil })
-		if len(pairs) > 0 && !slices.ContainsFunc(pairs, func(p *pair) bool { return slices.ContainsFunc(volumes, p.hasMarks) }) {
+		pairs := slices.DeleteFunc(slices.Clone(d.pairs), func(p *pair) bool {
+			return !p.includes(n) || p.disklessNode() != nil
+		})
+		if len(pairs) > 0 && !slices.ContainsFunc(pairs, func(p *pair) bool {
+			return slices.ContainsFunc(volumes, p.hasMarks)
+		}) {
 			return n, pairs[0].other(n)
 		}
 	}
@@ -100,9 +108,14 @@ func (d *doctor) offerLastReplica() {
 	if n == nil {
 		return
 	}
-	d.out.Choices = append(d.out.Choices, v1.DoctorChoice{Survivor: n.Node, Victims: []string{},
-		Loss:    fmt.Sprintf("%s has the last diskful replica, which will be marked UpToDate as it is. Writes that reached only the removed replicas are lost. If you have a more recent backup, consider restoring it instead.", n.Node),
-		Command: fmt.Sprintf("holdfast doctor %s --survivor %s", d.facts.Resource, n.Node)})
+	d.out.Choices = append(d.out.Choices, v1.DoctorChoice{
+		Survivor: n.Node,
+		Victims:  []string{},
+		Loss: fmt.Sprintf("%s has the last diskful replica, which will be marked UpToDate as it is. "+
+			"Writes that reached only the removed replicas are lost. If you have a more recent backup, "+
+			"consider restoring it instead.", n.Node),
+		Command: fmt.Sprintf("holdfast doctor %s --survivor %s", d.facts.Resource, n.Node),
+	})
 }
 
 // soleOutdatedNode returns the only diskful node if its disks are attached and at least one is Outdated, the
@@ -121,7 +134,9 @@ func (d *doctor) soleOutdatedNode() *NodeFacts {
 			only = n
 		}
 	}
-	if only == nil || len(d.facts.Uninspected) > 0 || slices.ContainsFunc(d.pairs, func(p *pair) bool { return p.includes(only) && !p.isConnected() }) {
+	if only == nil || len(d.facts.Uninspected) > 0 || slices.ContainsFunc(d.pairs, func(p *pair) bool {
+		return p.includes(only) && !p.isConnected()
+	}) {
 		return nil
 	}
 	outdated := false

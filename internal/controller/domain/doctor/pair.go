@@ -69,7 +69,8 @@ func (p *pair) compare(nr int) {
 	y, knownB := effectiveGI(p.b, p.a, nr)
 	if !knownA || !knownB {
 		p.relation = relationUnknown
-		p.details = append(p.details, fmt.Sprintf("The generation identifiers of volume %d could not be read on at least one of the nodes.", nr))
+		p.details = append(p.details,
+			fmt.Sprintf("The generation identifiers of volume %d could not be read on at least one of the nodes.", nr))
 		return
 	}
 	c := drbd.Compare(drbd.Replica{Node: p.a.Node, GI: x}, drbd.Replica{Node: p.b.Node, GI: y})
@@ -97,7 +98,8 @@ func (p *pair) compare(nr int) {
 		result = relationUnrelated
 	}
 	p.relation = max(p.relation, result)
-	p.details = append(p.details, fmt.Sprintf("Volume %d: %s (generation on %s: %s; on %s: %s)", nr, strings.TrimSuffix(c.Message, "."),
+	p.details = append(p.details, fmt.Sprintf("Volume %d: %s (generation on %s: %s; on %s: %s)",
+		nr, strings.TrimSuffix(c.Message, "."),
 		p.a.Node, x.Current.Plain(), p.b.Node, y.Current.Plain()))
 }
 
@@ -195,7 +197,8 @@ func (d *doctor) checkPair(p *pair) {
 	f := v1.DoctorFinding{Nodes: p.names(), Since: p.since(), OutOfSyncKiB: p.outOfSync()}
 	summary := fmt.Sprintf("%s and %s are not connected (%s).", p.a.Node, p.b.Node, p.states())
 	if standAlone {
-		summary = fmt.Sprintf("The connection between %s and %s was dropped and DRBD does not retry it (%s).", p.a.Node, p.b.Node, p.states())
+		summary = fmt.Sprintf("The connection between %s and %s was dropped and DRBD does not retry it (%s).",
+			p.a.Node, p.b.Node, p.states())
 	}
 	unfinished := d.resolveInterruptedResync(p)
 	switch p.relation {
@@ -203,7 +206,8 @@ func (d *doctor) checkPair(p *pair) {
 		f.Kind = v1.DoctorSplitBrain
 	case relationUnrelated:
 		f.Kind = v1.DoctorUnrelated
-		summary += " Delete one of the two replicas and create it again; it then gets a full resync from the other replicas."
+		summary += " Delete one of the two replicas and create it again; " +
+			"it then gets a full resync from the other replicas."
 	case relationPossibleSplit:
 		f.Kind = v1.DoctorPossibleSplitBrain
 		summary += " The node with the older data may have writes of its own."
@@ -225,10 +229,12 @@ func (d *doctor) checkPair(p *pair) {
 		summary += " " + obstacle
 	}
 	if n := p.disklessNode(); standAlone && n != nil && n.inUse() {
-		summary += fmt.Sprintf(" %s is diskless and in use. If it has seen newer data than %s has, DRBD does not connect them until it is no longer in use.", n.Node, p.other(n).Node)
+		summary += fmt.Sprintf(" %s is diskless and in use. If it has seen newer data than %s has, "+
+			"DRBD does not connect them until it is no longer in use.", n.Node, p.other(n).Node)
 	}
 	if n := p.disklessNode(); standAlone && n != nil && len(d.facts.Uninspected) > 0 {
-		summary += fmt.Sprintf(" If %s has seen newer data than %s has, that data may be on %s, whose replica is inactive or being deleted. Activate that replica, or wait until it has been deleted.",
+		summary += fmt.Sprintf(" If %s has seen newer data than %s has, that data may be on %s, "+
+			"whose replica is inactive or being deleted. Activate that replica, or wait until it has been deleted.",
 			n.Node, p.other(n).Node, describe.List(d.facts.Uninspected))
 	}
 	futile := standAlone && reason != "" && p.isReconnectIneffective()
@@ -240,10 +246,18 @@ func (d *doctor) checkPair(p *pair) {
 	if !standAlone || reason == "" {
 		return
 	}
-	action := v1.DoctorAction{Kind: v1.DoctorReconnect, Node: p.a.Node, Peer: p.b.Node, Reason: reason, Situation: p.situation(), Ineffective: futile}
+	action := v1.DoctorAction{
+		Kind:        v1.DoctorReconnect,
+		Node:        p.a.Node,
+		Peer:        p.b.Node,
+		Reason:      reason,
+		Situation:   p.situation(),
+		Ineffective: futile,
+	}
 	if n := d.strandedDiskless(p); n != nil {
 		action.Kind, action.Node, action.Peer = v1.DoctorRestart, n.Node, p.other(n).Node
-		action.Reason = fmt.Sprintf("%s is diskless and not in use, and all diskful nodes are reachable, so any newer data that it has seen no longer exists", n.Node)
+		action.Reason = fmt.Sprintf("%s is diskless and not in use, and all diskful nodes are reachable, "+
+			"so any newer data that it has seen no longer exists", n.Node)
 	}
 	d.out.SafeActions = append(d.out.SafeActions, action)
 }
@@ -258,7 +272,9 @@ func (d *doctor) strandedDiskless(p *pair) *NodeFacts {
 		return nil
 	}
 	disk := p.other(n)
-	if !d.hasLatestData(disk) || slices.ContainsFunc(d.facts.Nodes, func(o NodeFacts) bool { return !o.Diskless && n.Links[o.Node].State == drbd.Connected }) {
+	if !d.hasLatestData(disk) || slices.ContainsFunc(d.facts.Nodes, func(o NodeFacts) bool {
+		return !o.Diskless && n.Links[o.Node].State == drbd.Connected
+	}) {
 		return nil
 	}
 	return n
@@ -329,7 +345,8 @@ func (p *pair) reconnectSafety() (obstacle, reason string) {
 	}
 	for _, n := range []*NodeFacts{p.a, p.b} {
 		if p.behind[n.Node] && n.inUse() {
-			return fmt.Sprintf("%s is in use with older data and cannot become a sync target until it is no longer in use.", n.Node), ""
+			return fmt.Sprintf("%s is in use with older data and cannot become a sync target until it is no "+
+				"longer in use.", n.Node), ""
 		}
 	}
 	switch {
@@ -341,7 +358,9 @@ func (p *pair) reconnectSafety() (obstacle, reason string) {
 		return "", "neither node has ever had data"
 	case p.relation == relationBehind:
 		target := describe.List(slices.Sorted(maps.Keys(p.behind)))
-		return "", fmt.Sprintf("the data generation of %s is an ancestor of its peer's, and %s, so it has no writes of its own", target, cmp.Or(p.evidence, target+" has not started a new generation since"))
+		return "", fmt.Sprintf("the data generation of %s is an ancestor of its peer's, and %s, "+
+			"so it has no writes of its own",
+			target, cmp.Or(p.evidence, target+" has not started a new generation since"))
 	}
 	return "", ""
 }

@@ -38,10 +38,12 @@ func (p *pair) isReconnectIneffective() bool {
 
 // manualRepairAdvice returns what the user can do if reconnecting the two nodes does not help.
 func (p *pair) manualRepairAdvice() string {
-	const intro = "Holdfast has stopped reconnecting them, because DRBD dropped the connection on each of several attempts."
+	const intro = "Holdfast has stopped reconnecting them, because DRBD dropped the connection on each of " +
+		"several attempts."
 	if n := p.disklessNode(); n != nil {
 		if n.inUse() {
-			return intro + fmt.Sprintf(" Stop the application that uses the resource on %s. That node is diskless and connects once the resource is no longer in use there.", n.Node)
+			return intro + fmt.Sprintf(" Stop the application that uses the resource on %s. "+
+				"That node is diskless and connects once the resource is no longer in use there.", n.Node)
 		}
 		return intro + fmt.Sprintf(" Delete the diskless replica on %s and create it again.", n.Node)
 	}
@@ -49,10 +51,12 @@ func (p *pair) manualRepairAdvice() string {
 		target, source := ends[0], ends[1]
 		stale := !target.isUpToDate() || p.behind[target.Node]
 		if !target.inUse() && source.isUpToDate() && stale {
-			return intro + fmt.Sprintf(" Delete the replica on %s and create it again ('resource delete', then 'resource create'); it then gets a full resync from %s.", target.Node, source.Node)
+			return intro + fmt.Sprintf(" Delete the replica on %s and create it again ('resource delete', "+
+				"then 'resource create'); it then gets a full resync from %s.", target.Node, source.Node)
 		}
 	}
-	return intro + " The kernel logs of both nodes (dmesg) show why DRBD rejects the connection. If a third node is UpToDate, delete one of the two replicas that is not in use and create it again."
+	return intro + " The kernel logs of both nodes (dmesg) show why DRBD rejects the connection. " +
+		"If a third node is UpToDate, delete one of the two replicas that is not in use and create it again."
 }
 
 // isUpToDate reports whether all disks of the node are UpToDate.

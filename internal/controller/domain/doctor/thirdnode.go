@@ -19,7 +19,9 @@ func (d *doctor) ruleOutSplitBrains() {
 			third := q.other(older)
 			strictlyBehind := q.relation == relationBehind && q.behind[older.Node] && len(q.behind) == 1
 			if third != ahead && strictlyBehind && d.haveSameData(third, ahead) {
-				p.relation, p.evidence = relationBehind, fmt.Sprintf("%s, which has the same data as %s, has all the data of %s", third.Node, ahead.Node, older.Node)
+				p.relation, p.evidence = relationBehind,
+					fmt.Sprintf("%s, which has the same data as %s, has all the data of %s",
+						third.Node, ahead.Node, older.Node)
 			}
 		}
 	}

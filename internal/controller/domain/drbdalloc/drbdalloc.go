@@ -61,7 +61,10 @@ func PrepareReplica(tx *model.Tx, d *model.Definition, r *model.Resource, in Req
 	if err != nil {
 		return nil, err
 	}
-	settings := &model.ReplicaDRBD{PeerSlots: cmp.Or(in.PeerSlots, PeerSlots(tx.World, d, r.Props)), Client: in.Client && r.Diskless != model.Diskful}
+	settings := &model.ReplicaDRBD{
+		PeerSlots: cmp.Or(in.PeerSlots, PeerSlots(tx.World, d, r.Props)),
+		Client:    in.Client && r.Diskless != model.Diskful,
+	}
 	if settings.NodeID, err = chooseNodeID(tx, d, in.NodeID); err != nil {
 		return nil, err
 	}
@@ -118,7 +121,8 @@ func Minor(w *model.World, d *model.Definition, requested *int) (int, error) {
 		if w.MinorUsed(*requested) {
 			return 0, apierror.New(v1.FailInvalidMinorNumber, "DRBD minor number %d is in use.", *requested).
 				Because("field 'drbd_minor_number': another volume in the cluster uses it").
-				Fix("Omit the field to get a free number, or choose another number; %d is free.", w.FreeMinor(*requested))
+				Fix("Omit the field to get a free number, or choose another number; %d is free.",
+					w.FreeMinor(*requested))
 		}
 		return *requested, nil
 	case model.HasLayer(d.Stack, v1.LayerTypeDrbd):
@@ -211,9 +215,12 @@ func checkSlots(w *model.World, d *model.Definition, r *model.Resource) error {
 		if o.DRBD.PeerSlots >= len(disks)-1 {
 			continue
 		}
-		return apierror.New(v1.FailInsufficientPeerSlots, "Cannot add another diskful replica of resource '%s' on node '%s'.", d.Name, r.Node).
-			Because("the replica on node '%s' has metadata for %d peers, but would have %d diskful peers", o.Node, o.DRBD.PeerSlots, len(disks)-1).
-			Fix("Create a diskless replica, or increase 'drbd_peer_slots' (--peer-slots) and recreate the replicas that have too few slots.").
+		return apierror.New(v1.FailInsufficientPeerSlots,
+			"Cannot add another diskful replica of resource '%s' on node '%s'.", d.Name, r.Node).
+			Because("the replica on node '%s' has metadata for %d peers, but would have %d diskful peers",
+				o.Node, o.DRBD.PeerSlots, len(disks)-1).
+			Fix("Create a diskless replica, or increase 'drbd_peer_slots' (--peer-slots) and recreate the replicas "+
+				"that have too few slots.").
 			Ref("RscDfn", d.Name).Ref("Node", o.Node)
 	}
 	return nil
@@ -239,7 +246,8 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 		for _, f := range current.DRBD.FormerPeers {
 			former[f.NodeID] = true
 			if f.HadDisk {
-				taken[f.NodeID] = cmp.Or(taken[f.NodeID], "the diskful nodes have yet to forget a former replica with that ID")
+				taken[f.NodeID] = cmp.Or(taken[f.NodeID],
+					"the diskful nodes have yet to forget a former replica with that ID")
 			}
 		}
 	}
@@ -248,8 +256,10 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 			return 0, f
 		}
 		if reason := taken[*requested]; reason != "" {
-			return 0, apierror.New(v1.FailInvalidNodeID, "DRBD node ID %d of resource '%s' is in use.", *requested, d.Name).
-				Because("field 'drbd_node_id': %s", reason).Fix("Omit the field to get a free ID.").Ref("RscDfn", d.Name)
+			return 0, apierror.New(v1.FailInvalidNodeID, "DRBD node ID %d of resource '%s' is in use.",
+				*requested, d.Name).
+				Because("field 'drbd_node_id': %s", reason).
+				Fix("Omit the field to get a free ID.").Ref("RscDfn", d.Name)
 		}
 		return *requested, nil
 	}
@@ -263,7 +273,8 @@ func chooseNodeID(tx *model.Tx, d *model.Definition, requested *int) (int, error
 		}
 	}
 	return 0, apierror.New(v1.FailPoolExhaustedNodeID, "Cannot add another replica of resource '%s'.", d.Name).
-		Because("all %d DRBD node IDs are in use", name.MaxNodeID+1).Fix("Delete a replica first.").Ref("RscDfn", d.Name)
+		Because("all %d DRBD node IDs are in use", name.MaxNodeID+1).
+		Fix("Delete a replica first.").Ref("RscDfn", d.Name)
 }
 
 func withProp(props map[string]string, key, value string) map[string]string {

@@ -48,8 +48,16 @@ func newWorld(t interface{ Fatal(...any) }, ctrl map[string]string, node map[str
 
 func (c *world) define(name string, drbd model.DRBDDefinition) {
 	_ = c.do(func(tx *model.Tx) error {
-		tx.PutDefinition(&model.Definition{Name: name, UUID: name, DRBD: drbd,
-			Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 1 << 20, Minor: -1}, {Number: 1, SizeKiB: 1 << 20, Minor: -1}}})
+		tx.PutDefinition(&model.Definition{
+			Name: name,
+			UUID: name,
+			DRBD: drbd,
+			Volumes: []model.VolumeDefinition{{
+				Number:  0,
+				SizeKiB: 1 << 20,
+				Minor:   -1,
+			}, {Number: 1, SizeKiB: 1 << 20, Minor: -1}},
+		})
 		return nil
 	})
 }
@@ -80,7 +88,10 @@ func expectError(t *testing.T, err error, code v1.Code, wantText string) {
 }
 
 func TestAllocation(t *testing.T) {
-	c := newWorld(t, map[string]string{"MinorNrAutoRange": "2000-2003", "TcpPortAutoRange": "7000-7002"}, map[string]string{"TcpPortsBlocked": "7000"})
+	c := newWorld(t, map[string]string{
+		"MinorNrAutoRange": "2000-2003",
+		"TcpPortAutoRange": "7000-7002",
+	}, map[string]string{"TcpPortsBlocked": "7000"})
 	for _, n := range []string{"one", "two", "three"} {
 		c.define(n, model.DRBDDefinition{})
 	}
@@ -155,7 +166,8 @@ func TestMemberLimit(t *testing.T) {
 			tx.PutNode(&model.Node{Name: name, UUID: name, Type: model.NodeSatellite})
 			return nil
 		})
-		_, err := c.place("one", name, map[bool]model.DisklessKind{true: model.DRBDDiskless}[i%2 == 1], drbdalloc.Request{})
+		_, err := c.place("one", name, map[bool]model.DisklessKind{true: model.DRBDDiskless}[i%2 == 1],
+			drbdalloc.Request{})
 		if i < 32 && err != nil {
 			t.Fatalf("replica %d: %v", i+1, err)
 		}
@@ -193,7 +205,8 @@ func TestReplicasSharePort(t *testing.T) {
 	c.define("new", model.DRBDDefinition{})
 	nodes := []string{"a", "b", "c"}
 	for _, n := range nodes {
-		if r, err := c.place("new", n, "", drbdalloc.Request{AddedNodes: nodes}); err != nil || r.DRBD.Ports[0] != 7002 {
+		if r, err := c.place("new", n, "", drbdalloc.Request{AddedNodes: nodes}); err != nil ||
+			r.DRBD.Ports[0] != 7002 {
 			t.Errorf("node %s: %+v, %v; want port 7002, the first that is free on all nodes", n, r, err)
 		}
 	}
@@ -276,7 +289,8 @@ func TestMinorOfLaterVolume(t *testing.T) {
 	withoutStack := *d
 	withoutStack.Stack = nil
 	vd := model.VolumeDefinition{Number: 9}
-	if err := drbdalloc.PrepareVolumeDefinition(c.w, &withoutStack, &vd, nil); err != nil || vd.Minor < 0 || c.w.MinorUsed(vd.Minor) {
+	if err := drbdalloc.PrepareVolumeDefinition(c.w, &withoutStack, &vd, nil); err != nil || vd.Minor < 0 ||
+		c.w.MinorUsed(vd.Minor) {
 		t.Errorf("minor %d, %v", vd.Minor, err)
 	}
 }

@@ -40,7 +40,8 @@ func checkRequestedPorts(w *model.World, node string, requested []int) ([]int, e
 func portInUseError(w *model.World, node string, p int, field string) error {
 	return apierror.New(v1.FailInvalidTCPPort, "TCP port %d on node '%s' is in use.", p, node).
 		Because("field '%s': another DRBD resource on the node uses it, or it is listed twice", field).
-		Fix("Omit the field to get a free port, or choose another port; %d is free.", w.FreePort(node, p)).Ref("Node", node)
+		Fix("Omit the field to get a free port, or choose another port; %d is free.",
+			w.FreePort(node, p)).Ref("Node", node)
 }
 
 // freePort returns a free port. It prefers the port of the definition or of its other replicas, so that a
@@ -80,9 +81,11 @@ func freePort(w *model.World, d *model.Definition, node string, addedNodes []str
 	if p, ok := lowestFree(ranges, blocked, free); ok {
 		return p, nil
 	}
-	return 0, apierror.New(v1.FailPoolExhaustedTCPPort, "Node '%s' has no free TCP port for resource '%s'.", node, d.Name).
+	return 0, apierror.New(v1.FailPoolExhaustedTCPPort, "Node '%s' has no free TCP port for resource '%s'.",
+		node, d.Name).
 		Because("all ports in the range %s are in use by DRBD resources or are blocked", ranges).
-		Fix("Extend the range in property '%s' of the node or the controller, or delete resources.", keyPorts).Ref("Node", node).Ref("RscDfn", d.Name)
+		Fix("Extend the range in property '%s' of the node or the controller, or delete resources.",
+			keyPorts).Ref("Node", node).Ref("RscDfn", d.Name)
 }
 
 // commonFree wraps free so that it returns only ports that are free on all of addedNodes.

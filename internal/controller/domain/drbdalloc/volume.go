@@ -17,7 +17,9 @@ import (
 // It does nothing for a replica without DRBD or without a disk. addedNodes are the nodes that get a replica
 // in the same transaction. The name of the node whose content is valid (the winner) is recorded in the volume
 // definition. PrepareVolume returns the updated definition.
-func PrepareVolume(tx *model.Tx, d *model.Definition, r *model.Resource, v *model.Volume, addedNodes []string) (*model.Definition, error) {
+func PrepareVolume(
+	tx *model.Tx, d *model.Definition, r *model.Resource, v *model.Volume, addedNodes []string,
+) (*model.Definition, error) {
 	vd, ok := d.Volume(v.Number)
 	if !ok || r.DRBD == nil || !hasDisk(r) {
 		return d, nil
@@ -61,7 +63,10 @@ func withWinner(d *model.Definition, number int, node string) *model.Definition 
 // The initial sync is skipped only if the winner knows about the replica from the start. A replica that is
 // added in a later transaction may find the winner already in use, even if that has not been reported yet,
 // and DRBD keeps no bitmap for a node that it has never known.
-func chooseStartMode(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume, addedNodes []string) string {
+func chooseStartMode(
+	tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v model.Volume,
+	addedNodes []string,
+) string {
 	if vd.Initialized {
 		return string(drbd.StartFull)
 	}
@@ -71,7 +76,9 @@ func chooseStartMode(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 	}
 	w := tx.World
 	winnerReplica, winnerExists := w.Resources.Get(d.Name, winner)
-	winnerAdded := slices.ContainsFunc(addedNodes, func(n string) bool { return winner != "" && model.Key(n) == model.Key(winner) })
+	winnerAdded := slices.ContainsFunc(addedNodes, func(n string) bool {
+		return winner != "" && model.Key(n) == model.Key(winner)
+	})
 	switch {
 	case !winnerExists && !winnerAdded, winnerExists && !hasDisk(winnerReplica):
 		return string(drbd.StartWinner)
@@ -80,7 +87,8 @@ func chooseStartMode(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 	}
 	winnerVolume, ok := winnerReplica.Volume(v.Number)
 	if v.From != nil || winnerVolume.From != nil {
-		if winnerReplica.Deletions == 0 && restoredDataID(winnerVolume) != "" && restoredDataID(winnerVolume) == restoredDataID(v) {
+		if winnerReplica.Deletions == 0 && restoredDataID(winnerVolume) != "" &&
+			restoredDataID(winnerVolume) == restoredDataID(v) {
 			return string(drbd.StartSkip)
 		}
 		return string(drbd.StartFull)
@@ -93,7 +101,8 @@ func chooseStartMode(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 	if !ok || winnerReplica.Deletions > 0 {
 		return string(drbd.StartFull)
 	}
-	if !desired.IsZeroFilled(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) || !desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack) {
+	if !desired.IsZeroFilled(w, winnerReplica.Node, winnerVolume.Pool, winnerReplica.Stack) ||
+		!desired.IsZeroFilled(w, r.Node, v.Pool, r.Stack) {
 		return string(drbd.StartFull)
 	}
 	return string(drbd.StartSkip)
@@ -128,7 +137,8 @@ func existedBefore(tx *model.Tx, definition, node string, number int) bool {
 func JoinsExistingData(tx *model.Tx, d *model.Definition, r *model.Resource) bool {
 	return r.DRBD != nil && r.Diskless == model.Diskful && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 		vd, _ := d.Volume(v.Number)
-		return vd.Initialized || v.Start == string(drbd.StartFull) && existedBefore(tx, d.Name, vd.Props[KeyWinner], v.Number)
+		return vd.Initialized ||
+			(v.Start == string(drbd.StartFull) && existedBefore(tx, d.Name, vd.Props[KeyWinner], v.Number))
 	})
 }
 
@@ -140,7 +150,7 @@ func hasDisk(r *model.Resource) bool {
 // after its deletion was canceled. The volume must never start with content that its peers have moved on
 // from, and peers must never mistake it for its former self.
 func RecreateStartMode(vd model.VolumeDefinition, v model.Volume) string {
-	if v.Start == "" || v.Start == string(drbd.StartWinner) && !vd.Initialized {
+	if v.Start == "" || (v.Start == string(drbd.StartWinner) && !vd.Initialized) {
 		return v.Start
 	}
 	return string(drbd.StartFull)
@@ -169,8 +179,11 @@ func checkSource(w *model.World, d *model.Definition, vd model.VolumeDefinition,
 		return nil
 	}
 	return apierror.New(v1.FailInUse, "Cannot add a disk to resource '%s' on node '%s' at this time.", d.Name, r.Node).
-		Because("the last diskful replica of volume %d, on node '%s', is being deleted, so a new replica would have no sync source", vd.Number, deletingNode).
-		Fix("To keep the data, cancel the deletion with 'resource create %s %s'. Otherwise, repeat the command after that replica has been deleted ('explain resource %s' shows what it is waiting for); the volume then starts empty.", deletingNode, d.Name, d.Name).
+		Because("the last diskful replica of volume %d, on node '%s', is being deleted, "+
+			"so a new replica would have no sync source", vd.Number, deletingNode).
+		Fix("To keep the data, cancel the deletion with 'resource create %s %s'. Otherwise, "+
+			"repeat the command after that replica has been deleted ('explain resource %s' shows what it is waiting "+
+			"for); the volume then starts empty.", deletingNode, d.Name, d.Name).
 		Ref("RscDfn", d.Name).Ref("Node", deletingNode)
 }
 
@@ -218,20 +231,24 @@ func PrepareVolumeDefinition(w *model.World, d *model.Definition, vd *model.Volu
 }
 
 // addMetaPart adds the device for external metadata, if a property requests it.
-func addMetaPart(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume) error {
+func addMetaPart(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
+) error {
 	pool := metaPool(w, d, vd, r)
 	if pool == "" || pool == metaIsInternal {
 		return nil
 	}
 	p, ok := w.Pools.Get(r.Node, pool)
 	if ok && p.Diskless() {
-		return apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' cannot hold DRBD metadata.", p.Name, r.Node).
+		return apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' cannot hold DRBD metadata.",
+			p.Name, r.Node).
 			Because("property '%s' selects it, but it is of kind %s", keyMetaPool, p.Kind).
 			Fix("Set the property to a pool with storage, or to '%s'.", metaIsInternal).
 			Ref("Node", r.Node).Ref("StorPoolDfn", p.Name).Ref("RscDfn", d.Name)
 	}
 	if !ok {
-		return apierror.New(v1.FailNotFoundStoragePool, "Storage pool '%s' for DRBD metadata does not exist on node '%s'.", pool, r.Node).
+		return apierror.New(v1.FailNotFoundStoragePool,
+			"Storage pool '%s' for DRBD metadata does not exist on node '%s'.", pool, r.Node).
 			Because("property '%s' selects it", keyMetaPool).
 			Fix("Create the storage pool on the node, or set the property to '%s'.", metaIsInternal).
 			Ref("Node", r.Node).Ref("StorPoolDfn", pool).Ref("RscDfn", d.Name)

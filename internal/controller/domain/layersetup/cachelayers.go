@@ -38,17 +38,22 @@ func cachesAbove(stack []v1.LayerType, below v1.LayerType) []v1.LayerType {
 func checkLayersAboveNVMe(r *model.Resource) error {
 	caches := cachesAbove(r.Stack, v1.LayerTypeNvme)
 	reject := func(l v1.LayerType) *apierror.Error {
-		return apierror.New(v1.FailInvalidLayerStack, "The layer %s cannot be above the layer NVME in resource '%s'.", l, r.Definition).Ref("RscDfn", r.Definition)
+		return apierror.New(v1.FailInvalidLayerStack, "The layer %s cannot be above the layer NVME in resource '%s'.",
+			l, r.Definition).Ref("RscDfn", r.Definition)
 	}
 	switch {
 	case slices.Contains(caches, v1.LayerTypeBcache):
 		return reject(v1.LayerTypeBcache).
-			Because("each initiator would have to write its own superblock to the target's device, which may hold data").
-			Fix("Put BCACHE below NVME, so that the cache is on the target's node, or use WRITECACHE or CACHE above NVME.")
+			Because("each initiator would have to write its own superblock to the target's device, " +
+				"which may hold data").
+			Fix("Put BCACHE below NVME, so that the cache is on the target's node, " +
+				"or use WRITECACHE or CACHE above NVME.")
 	case model.HasLayer(r.Stack, v1.LayerTypeDrbd) && model.HasLayer(r.Stack, v1.LayerTypeNvme):
 		return reject(v1.LayerTypeDrbd).
-			Because("there is only one NVMe target, so there is nothing to replicate, and DRBD on an initiator would be diskless").
-			Fix("Omit NVME for replicas that are accessed through DRBD ('resource create --drbd-diskless'), or omit DRBD.")
+			Because("there is only one NVMe target, so there is nothing to replicate, " +
+				"and DRBD on an initiator would be diskless").
+			Fix("Omit NVME for replicas that are accessed through DRBD ('resource create --drbd-diskless'), " +
+				"or omit DRBD.")
 	}
 	return nil
 }
@@ -66,9 +71,12 @@ func checkSingleCachedInitiator(w *model.World, r *model.Resource) error {
 		if len(cachesAbove(r.Stack, v1.LayerTypeNvme))+len(cachesAbove(other.Stack, v1.LayerTypeNvme)) == 0 {
 			continue
 		}
-		return apierror.New(v1.FailInUse, "Resource '%s' cannot have another NVMe initiator on node '%s'.", r.Definition, r.Node).
-			Because("there is an initiator on node '%s', and with a cache above NVME, nodes do not see each other's writes", other.Node).
-			Fix("Delete the resource on that node first ('resource delete %s %s'), which writes its cache back. If the node is permanently lost, run 'node lost'.",
+		return apierror.New(v1.FailInUse, "Resource '%s' cannot have another NVMe initiator on node '%s'.",
+			r.Definition, r.Node).
+			Because("there is an initiator on node '%s', and with a cache above NVME, "+
+				"nodes do not see each other's writes", other.Node).
+			Fix("Delete the resource on that node first ('resource delete %s %s'), which writes its cache back. "+
+				"If the node is permanently lost, run 'node lost'.",
 				other.Node, r.Definition).
 			Ref("RscDfn", r.Definition).Ref("Node", other.Node)
 	}
@@ -79,18 +87,25 @@ func checkSingleCachedInitiator(w *model.World, r *model.Resource) error {
 func Warnings(r *model.Resource) []v1.ApiCallRc {
 	var out []v1.ApiCallRc
 	if r.Standby != "" {
-		out = append(out, v1.ApiCallRc{RetCode: v1.WarnResourceDeactivated, Message: "Resource '" + r.Definition + "' on node '" + r.Node + "' is inactive.",
-			Cause: "a different node has the same volumes in the shared pool", Correction: "Move them here with 'resource make-available'."})
+		out = append(out, v1.ApiCallRc{
+			RetCode:    v1.WarnResourceDeactivated,
+			Message:    "Resource '" + r.Definition + "' on node '" + r.Node + "' is inactive.",
+			Cause:      "a different node has the same volumes in the shared pool",
+			Correction: "Move them here with 'resource make-available'.",
+		})
 	}
 	for _, l := range cachesAbove(r.Stack, v1.LayerTypeLuks) {
 		if !model.HasLayer(LocalLayers(r.Stack, r.Diskless), l) {
 			continue
 		}
-		out = append(out, v1.ApiCallRc{RetCode: v1.WarnInvalidConfig,
-			Message:    "The cache of the layer " + string(l) + " of resource '" + r.Definition + "' on node '" + r.Node + "' is not encrypted.",
+		out = append(out, v1.ApiCallRc{
+			RetCode: v1.WarnInvalidConfig,
+			Message: "The cache of the layer " + string(l) + " of resource '" + r.Definition + "' on node '" +
+				r.Node + "' is not encrypted.",
 			Cause:      "The layer is above LUKS, so its cache device holds plain text.",
 			Correction: "Use a self-encrypting cache device, or no cache.",
-			ObjRefs:    map[string]string{"RscDfn": r.Definition, "Node": r.Node}})
+			ObjRefs:    map[string]string{"RscDfn": r.Definition, "Node": r.Node},
+		})
 	}
 	return out
 }

@@ -33,7 +33,9 @@ func CheckStack(w *model.World, d *model.Definition, r *model.Resource) error {
 
 // PrepareVolume adds the auxiliary devices and the file system grant to a new volume of a replica. It must
 // run after the DRBD allocation, which decides whose content is valid.
-func PrepareVolume(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume) error {
+func PrepareVolume(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
+) error {
 	adding := r.Toggle == model.ToggleAdding || r.Toggle == model.ToggleAddRequested
 	initiator := r.Diskless == model.NVMeInitiator
 	if r.Diskless != model.Diskful && !adding && !initiator {
@@ -64,7 +66,9 @@ func PrepareVolume(w *model.World, d *model.Definition, vd model.VolumeDefinitio
 
 // initializesContent reports whether this replica creates the initial content of a new volume. Without DRBD,
 // every replica has its own content, unless it shares its storage with another replica.
-func initializesContent(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume) bool {
+func initializesContent(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
+) bool {
 	if v.Created || v.From != nil || r.Standby != "" {
 		return false
 	}
@@ -100,7 +104,9 @@ type scope struct {
 	levels           []prop.Level
 }
 
-func newScope(w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume) scope {
+func newScope(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, r *model.Resource, v *model.Volume,
+) scope {
 	in := w.AddReplica(w.VolumeScope(d, &vd), r.Node, r.Props)
 	in.Volume.Props = v.Props
 	return scope{definition: d.Name, node: r.Node, volume: vd.Number, levels: append(in.PoolChoice(), in.Controller)}
@@ -127,16 +133,19 @@ func (s *scope) pool(w *model.World, l capability.Layer, p capability.Part) (str
 	required := append([]string{key}, p.Requires...)
 	for _, k := range required {
 		if s.get(k) == "" {
-			return "", apierror.New(v1.FailMissingProps, "Volume %d of resource '%s' cannot be placed on node '%s': the property '%s' is not set.",
+			return "", apierror.New(v1.FailMissingProps,
+				"Volume %d of resource '%s' cannot be placed on node '%s': the property '%s' is not set.",
 				s.volume, s.definition, s.node, k).
 				Because("the layer %s requires it", l.Type).
-				Fix("Set it, for example with 'volume-definition set-property %s %d %s …', or cluster-wide with 'controller set-property'.", s.definition, s.volume, k).
+				Fix("Set it, for example with 'volume-definition set-property %s %d %s …', "+
+					"or cluster-wide with 'controller set-property'.", s.definition, s.volume, k).
 				Ref("RscDfn", s.definition).Ref("Node", s.node)
 		}
 	}
 	pool, ok := w.Pools.Get(s.node, name)
 	if !ok || pool.Diskless() {
-		return "", apierror.New(v1.FailNotFoundStoragePool, "Storage pool '%s' for the layer %s does not exist on node '%s'.", name, l.Type, s.node).
+		return "", apierror.New(v1.FailNotFoundStoragePool,
+			"Storage pool '%s' for the layer %s does not exist on node '%s'.", name, l.Type, s.node).
 			Because("property '%s' selects it, and it must be a pool with storage on that node", key).
 			Fix("Create the storage pool on the node, or change the property '%s'.", key).
 			Ref("Node", s.node).Ref("StorPoolDfn", name).Ref("RscDfn", s.definition)
@@ -162,9 +171,11 @@ func checkNVMe(w *model.World, d *model.Definition, r *model.Resource) error {
 			Because("an initiator uses the volumes of another node").
 			Fix("Create the resource with a storage pool on another node first.").Ref("RscDfn", d.Name)
 	case r.Diskless == model.Diskful && target != "":
-		return apierror.New(v1.FailExistsNvmeTargetPerResourceDefinition, "Resource '%s' already has an NVMe target.", d.Name).
+		return apierror.New(v1.FailExistsNvmeTargetPerResourceDefinition, "Resource '%s' already has an NVMe target.",
+			d.Name).
 			Because("node '%s' exports its volumes, and there can be only one target", target).
-			Fix("Use --nvme-initiator to access the volumes from node '%s'.", r.Node).Ref("RscDfn", d.Name).Ref("Node", target)
+			Fix("Use --nvme-initiator to access the volumes from node '%s'.",
+				r.Node).Ref("RscDfn", d.Name).Ref("Node", target)
 	}
 	return nil
 }

@@ -12,7 +12,12 @@ import (
 // world returns a World with nodes a, b and c, each with the pools slow, fast and san.
 func world(t *testing.T, props map[string]string, replicas ...*model.Resource) (*model.World, *model.Definition) {
 	t.Helper()
-	d := &model.Definition{Name: "r", UUID: "u", Props: props, Volumes: []model.VolumeDefinition{{Number: 0, UUID: "v", SizeKiB: 1 << 20}}}
+	d := &model.Definition{
+		Name:    "r",
+		UUID:    "u",
+		Props:   props,
+		Volumes: []model.VolumeDefinition{{Number: 0, UUID: "v", SizeKiB: 1 << 20}},
+	}
 	w := model.NewWorld()
 	tx := w.Begin(model.Env{})
 	tx.PutDefinition(d)
@@ -30,7 +35,13 @@ func world(t *testing.T, props map[string]string, replicas ...*model.Resource) (
 }
 
 func replica(node string, kind model.DisklessKind, stack ...v1.LayerType) *model.Resource {
-	return &model.Resource{Definition: "r", Node: node, Stack: append(stack, v1.LayerTypeStorage), Diskless: kind, Volumes: []model.Volume{{Number: 0, Pool: "slow"}}}
+	return &model.Resource{
+		Definition: "r",
+		Node:       node,
+		Stack:      append(stack, v1.LayerTypeStorage),
+		Diskless:   kind,
+		Volumes:    []model.Volume{{Number: 0, Pool: "slow"}},
+	}
 }
 
 func onPool(node, pool string) *model.Resource {
@@ -50,38 +61,154 @@ func TestPrepareVolume(t *testing.T) {
 		want   string // the auxiliary devices, or part of the error
 		format bool
 	}{
-		"write cache":                         {props: cached, r: replica("a", "", v1.LayerTypeWritecache), want: ".cache@fast"},
-		"cache, one pool":                     {props: map[string]string{"Cache/CachePool": "fast"}, r: replica("a", "", v1.LayerTypeCache), want: ".dmcache_cache@fast .dmcache_meta@fast"},
-		"cache, two pools":                    {props: map[string]string{"Cache/CachePool": "fast", "Cache/MetaPool": "slow"}, r: replica("a", "", v1.LayerTypeCache), want: ".dmcache_cache@fast .dmcache_meta@slow"},
-		"no pool property":                    {r: replica("a", "", v1.LayerTypeWritecache), want: "Writecache/PoolName"},
-		"no size property":                    {props: map[string]string{"Writecache/PoolName": "fast"}, r: replica("a", "", v1.LayerTypeWritecache), want: "Writecache/Size"},
-		"no such pool":                        {props: map[string]string{"Cache/CachePool": "nvme"}, r: replica("a", "", v1.LayerTypeCache), want: "'nvme'"},
-		"target of a cache above NVMe":        {props: cached, r: replica("a", "", v1.LayerTypeWritecache, v1.LayerTypeNvme)},
-		"initiator with a cache":              {props: cached, others: []*model.Resource{nvmeTarget}, r: replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme), want: ".cache@fast"},
-		"initiator without the pool":          {others: []*model.Resource{nvmeTarget}, r: replica("a", model.NVMeInitiator, v1.LayerTypeCache, v1.LayerTypeNvme), want: "Cache/CachePool"},
-		"initiator of a cache below":          {props: cached, others: []*model.Resource{nvmeTarget}, r: replica("a", model.NVMeInitiator, v1.LayerTypeNvme, v1.LayerTypeWritecache)},
-		"caches on both sides, target":        {props: both, r: replica("a", "", v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeCache), want: ".dmcache_cache@slow .dmcache_meta@slow"},
-		"caches on both sides, initiator":     {props: both, others: []*model.Resource{nvmeTarget}, r: replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeCache), want: ".cache@fast"},
-		"second cached initiator":             {props: cached, others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeNvme)}, r: replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme), want: "there is an initiator on node 'c'"},
-		"beside a cached initiator":           {others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeCache, v1.LayerTypeNvme)}, r: replica("a", model.NVMeInitiator, v1.LayerTypeNvme), want: "there is an initiator on node 'c'"},
-		"second initiator, no cache":          {others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeNvme)}, r: replica("a", model.NVMeInitiator, v1.LayerTypeNvme)},
-		"DRBD above it":                       {props: cached, r: replica("a", "", v1.LayerTypeDrbd, v1.LayerTypeWritecache, v1.LayerTypeNvme), want: "DRBD cannot be above the layer NVME"},
-		"DRBD above NVMe":                     {r: replica("a", "", v1.LayerTypeDrbd, v1.LayerTypeNvme), want: "DRBD cannot be above the layer NVME"},
-		"bcache above NVMe":                   {r: replica("a", "", v1.LayerTypeBcache, v1.LayerTypeNvme), want: "BCACHE cannot be above the layer NVME"},
-		"format with a cached initiator":      {props: map[string]string{"FileSystem/Type": "xfs", "Cache/CachePool": "fast"}, r: replica("a", "", v1.LayerTypeCache, v1.LayerTypeNvme), format: true},
-		"cache below NVMe":                    {props: cached, r: replica("a", "", v1.LayerTypeNvme, v1.LayerTypeWritecache), want: ".cache@fast"},
-		"bcache":                              {props: map[string]string{"BCache/PoolName": "fast"}, r: replica("a", "", v1.LayerTypeBcache), want: ".bcache@fast"},
-		"diskless":                            {r: replica("a", model.DRBDDiskless, v1.LayerTypeDrbd, v1.LayerTypeWritecache)},
-		"not in the stack":                    {props: cached, r: replica("a", "")},
-		"initiator first":                     {r: replica("a", model.NVMeInitiator, v1.LayerTypeNvme), want: "no NVMe target"},
-		"initiator":                           {others: []*model.Resource{nvmeTarget}, r: replica("a", model.NVMeInitiator, v1.LayerTypeNvme)},
-		"second target":                       {others: []*model.Resource{nvmeTarget}, r: replica("a", "", v1.LayerTypeNvme), want: "already has an NVMe target"},
-		"file system":                         {props: map[string]string{"FileSystem/Type": "xfs"}, r: replica("a", ""), format: true},
-		"second replica":                      {props: map[string]string{"FileSystem/Type": "xfs"}, others: []*model.Resource{replica("b", "")}, r: replica("a", ""), format: true},
-		"second on the same storage":          {props: map[string]string{"FileSystem/Type": "xfs"}, others: []*model.Resource{onPool("b", "san")}, r: onPool("a", "san")},
-		"DRBD replica that is not the winner": {props: map[string]string{"FileSystem/Type": "xfs"}, r: replica("a", "", v1.LayerTypeDrbd)},
-		"no file system":                      {r: replica("a", "")},
-		"initiator does not format":           {props: map[string]string{"FileSystem/Type": "xfs"}, others: []*model.Resource{nvmeTarget}, r: replica("a", model.NVMeInitiator, v1.LayerTypeNvme)},
+		"write cache": {
+			props: cached,
+			r:     replica("a", "", v1.LayerTypeWritecache),
+			want:  ".cache@fast",
+		},
+		"cache, one pool": {
+			props: map[string]string{"Cache/CachePool": "fast"},
+			r:     replica("a", "", v1.LayerTypeCache),
+			want:  ".dmcache_cache@fast .dmcache_meta@fast",
+		},
+		"cache, two pools": {
+			props: map[string]string{"Cache/CachePool": "fast", "Cache/MetaPool": "slow"},
+			r:     replica("a", "", v1.LayerTypeCache),
+			want:  ".dmcache_cache@fast .dmcache_meta@slow",
+		},
+		"no pool property": {
+			r:    replica("a", "", v1.LayerTypeWritecache),
+			want: "Writecache/PoolName",
+		},
+		"no size property": {
+			props: map[string]string{"Writecache/PoolName": "fast"},
+			r:     replica("a", "", v1.LayerTypeWritecache),
+			want:  "Writecache/Size",
+		},
+		"no such pool": {
+			props: map[string]string{"Cache/CachePool": "nvme"},
+			r:     replica("a", "", v1.LayerTypeCache),
+			want:  "'nvme'",
+		},
+		"target of a cache above NVMe": {
+			props: cached,
+			r:     replica("a", "", v1.LayerTypeWritecache, v1.LayerTypeNvme),
+		},
+		"initiator with a cache": {
+			props:  cached,
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme),
+			want:   ".cache@fast",
+		},
+		"initiator without the pool": {
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeCache, v1.LayerTypeNvme),
+			want:   "Cache/CachePool",
+		},
+		"initiator of a cache below": {
+			props:  cached,
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeNvme, v1.LayerTypeWritecache),
+		},
+		"caches on both sides, target": {
+			props: both,
+			r:     replica("a", "", v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeCache),
+			want:  ".dmcache_cache@slow .dmcache_meta@slow",
+		},
+		"caches on both sides, initiator": {
+			props:  both,
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeCache),
+			want:   ".cache@fast",
+		},
+		"second cached initiator": {
+			props:  cached,
+			others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeNvme)},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeWritecache, v1.LayerTypeNvme),
+			want:   "there is an initiator on node 'c'",
+		},
+		"beside a cached initiator": {
+			others: []*model.Resource{
+				nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeCache, v1.LayerTypeNvme),
+			},
+			r:    replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
+			want: "there is an initiator on node 'c'",
+		},
+		"second initiator, no cache": {
+			others: []*model.Resource{nvmeTarget, replica("c", model.NVMeInitiator, v1.LayerTypeNvme)},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
+		},
+		"DRBD above it": {
+			props: cached,
+			r:     replica("a", "", v1.LayerTypeDrbd, v1.LayerTypeWritecache, v1.LayerTypeNvme),
+			want:  "DRBD cannot be above the layer NVME",
+		},
+		"DRBD above NVMe": {
+			r:    replica("a", "", v1.LayerTypeDrbd, v1.LayerTypeNvme),
+			want: "DRBD cannot be above the layer NVME",
+		},
+		"bcache above NVMe": {
+			r:    replica("a", "", v1.LayerTypeBcache, v1.LayerTypeNvme),
+			want: "BCACHE cannot be above the layer NVME",
+		},
+		"format with a cached initiator": {
+			props:  map[string]string{"FileSystem/Type": "xfs", "Cache/CachePool": "fast"},
+			r:      replica("a", "", v1.LayerTypeCache, v1.LayerTypeNvme),
+			format: true,
+		},
+		"cache below NVMe": {
+			props: cached,
+			r:     replica("a", "", v1.LayerTypeNvme, v1.LayerTypeWritecache),
+			want:  ".cache@fast",
+		},
+		"bcache": {
+			props: map[string]string{"BCache/PoolName": "fast"},
+			r:     replica("a", "", v1.LayerTypeBcache),
+			want:  ".bcache@fast",
+		},
+		"diskless": {
+			r: replica("a", model.DRBDDiskless, v1.LayerTypeDrbd, v1.LayerTypeWritecache),
+		},
+		"not in the stack": {props: cached, r: replica("a", "")},
+		"initiator first": {
+			r:    replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
+			want: "no NVMe target",
+		},
+		"initiator": {
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
+		},
+		"second target": {
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", "", v1.LayerTypeNvme),
+			want:   "already has an NVMe target",
+		},
+		"file system": {
+			props:  map[string]string{"FileSystem/Type": "xfs"},
+			r:      replica("a", ""),
+			format: true,
+		},
+		"second replica": {
+			props:  map[string]string{"FileSystem/Type": "xfs"},
+			others: []*model.Resource{replica("b", "")},
+			r:      replica("a", ""),
+			format: true,
+		},
+		"second on the same storage": {
+			props:  map[string]string{"FileSystem/Type": "xfs"},
+			others: []*model.Resource{onPool("b", "san")},
+			r:      onPool("a", "san"),
+		},
+		"DRBD replica that is not the winner": {
+			props: map[string]string{"FileSystem/Type": "xfs"},
+			r:     replica("a", "", v1.LayerTypeDrbd),
+		},
+		"no file system": {r: replica("a", "")},
+		"initiator does not format": {
+			props:  map[string]string{"FileSystem/Type": "xfs"},
+			others: []*model.Resource{nvmeTarget},
+			r:      replica("a", model.NVMeInitiator, v1.LayerTypeNvme),
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, d := world(t, c.props, c.others...)
@@ -116,7 +243,9 @@ func TestPrepareVolume(t *testing.T) {
 func TestLocalLayers(t *testing.T) {
 	stack := []v1.LayerType{v1.LayerTypeWritecache, v1.LayerTypeNvme, v1.LayerTypeLuks, v1.LayerTypeStorage}
 	for kind, want := range map[model.DisklessKind]string{
-		model.Diskful: "[NVME LUKS STORAGE]", model.NVMeInitiator: "[WRITECACHE NVME]", model.DRBDDiskless: "[WRITECACHE NVME LUKS STORAGE]",
+		model.Diskful:       "[NVME LUKS STORAGE]",
+		model.NVMeInitiator: "[WRITECACHE NVME]",
+		model.DRBDDiskless:  "[WRITECACHE NVME LUKS STORAGE]",
 	} {
 		if got := fmt.Sprint(LocalLayers(stack, kind)); got != want {
 			t.Errorf("%q: %s, want %s", kind, got, want)

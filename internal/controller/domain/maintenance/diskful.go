@@ -62,13 +62,17 @@ func addDisk(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
 	if updated, ok := tx.Resources.Get(d.Name, r.Node); ok {
 		replica.SetProp(tx, updated, replica.KeyDiskfulBy, replica.ByAutoDiskful)
 	}
-	return []string{"adding a disk to resource '" + d.Name + "' on node '" + r.Node + "', which has been in use without a disk for longer than the auto-diskful time"}
+	return []string{
+		"adding a disk to resource '" + d.Name + "' on node '" + r.Node +
+			"', which has been in use without a disk for longer than the auto-diskful time",
+	}
 }
 
 // removeSurplus removes one surplus replica once an automatically added disk is UpToDate. It never removes a
 // replica that a user created.
 func removeSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) []string {
-	if v, ok := prop.Get(keyCleanup, tx.AddReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...); ok && !prop.IsTrue(v) {
+	if v, ok := prop.Get(keyCleanup, tx.AddReplica(tx.Scope(d), r.Node, r.Props).AutoDiskfulOptions()...); ok &&
+		!prop.IsTrue(v) {
 		return nil
 	}
 	want := replica.DesiredCount(tx.World, d)
@@ -81,7 +85,8 @@ func removeSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) []strin
 	for _, o := range removalCandidates(tx.World, d, r) {
 		if replica.OtherUpToDate(tx.World, d.Name, o.Node) != nil {
 			replica.Delete(tx, o)
-			return []string{"removing resource '" + d.Name + "' on node '" + o.Node + "': node '" + r.Node + "' is now UpToDate, and the place count is " +
+			return []string{"removing resource '" + d.Name + "' on node '" + o.Node + "': node '" + r.Node +
+				"' is now UpToDate, and the place count is " +
 				strconv.Itoa(want)}
 		}
 	}

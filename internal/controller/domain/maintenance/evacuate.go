@@ -43,8 +43,13 @@ func Evacuate(tx *model.Tx, n *model.Node) []v1.ApiCallRc {
 			continue
 		}
 		if cause, fix := evacuateReplica(tx, n, d, r); cause != "" {
-			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotEvacuating, Message: "Resource '" + r.Definition + "' remains on node '" + n.Name + "'.",
-				Cause: cause, Correction: fix, ObjRefs: map[string]string{"RscDfn": r.Definition, "Node": n.Name}})
+			out = append(out, v1.ApiCallRc{
+				RetCode:    v1.WarnNotEvacuating,
+				Message:    "Resource '" + r.Definition + "' remains on node '" + n.Name + "'.",
+				Cause:      cause,
+				Correction: fix,
+				ObjRefs:    map[string]string{"RscDfn": r.Definition, "Node": n.Name},
+			})
 		}
 	}
 	return out
@@ -55,7 +60,8 @@ func evacuateReplica(tx *model.Tx, n *model.Node, d *model.Definition, r *model.
 	const willRetry = "The evacuation is retried automatically."
 	switch {
 	case !model.HasLayer(r.Stack, v1.LayerTypeDrbd):
-		return "it has no replication layer, so it cannot be migrated", "Copy its data to another resource and delete it."
+		return "it has no replication layer, so it cannot be migrated",
+			"Copy its data to another resource and delete it."
 	case replica.IsAddingDisk(r):
 		if _, err := replica.StartRemoveDisk(tx, r, model.DRBDDiskless); err != nil {
 			return err.Error(), willRetry
@@ -74,7 +80,8 @@ func evacuateReplica(tx *model.Tx, n *model.Node, d *model.Definition, r *model.
 	if want := replica.DesiredCount(tx.World, d); want > 0 && replica.EventualDiskfulCount(tx.World, d.Name) >= want {
 		return dropSurplus(tx, d, r)
 	}
-	c, err := placement.FindReplacement(tx.World, d, n.Name, splitList(n.Props[keyTargets]), splitList(n.Props[keyExcluded]))
+	c, err := placement.FindReplacement(tx.World, d, n.Name, splitList(n.Props[keyTargets]),
+		splitList(n.Props[keyExcluded]))
 	if err == nil {
 		_, err = placement.AddReplacement(tx, d, c, n.Name)
 	}
@@ -91,7 +98,8 @@ func dropSurplus(tx *model.Tx, d *model.Definition, r *model.Resource) (cause, f
 		return "it is in use", "Use it on another node; the replica is removed as soon as it is released."
 	case replica.OtherUpToDate(tx.World, d.Name, r.Node) == nil:
 		return "none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
-			"Reconnect it to the other replicas and wait until they are UpToDate; it is then removed automatically. Use 'node lost' only if the node is permanently lost."
+			"Reconnect it to the other replicas and wait until they are UpToDate; it is then removed automatically. " +
+				"Use 'node lost' only if the node is permanently lost."
 	}
 	replica.Delete(tx, r)
 	return "", ""
@@ -123,7 +131,8 @@ func Restore(tx *model.Tx, n *model.Node) {
 		if n.Evicted {
 			r = reactivate(tx, r)
 		}
-		for t := replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name); t != nil; t = replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name) {
+		for t := replica.MigrationTarget(replica.Replicas(tx.World, r.Definition),
+			n.Name); t != nil; t = replica.MigrationTarget(replica.Replicas(tx.World, r.Definition), n.Name) {
 			cancelMigration(tx, r, t)
 		}
 	}

@@ -144,7 +144,8 @@ func Replace(tx *model.Tx, d *model.Definition) {
 	// space for all.
 	for range missing {
 		one := v1.FlexInt(1)
-		if _, err := placement.Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one}, nil); err != nil {
+		if _, err := placement.Autoplace(tx, nil, d.Name, &v1.AutoSelectFilter{AdditionalPlaceCount: &one},
+			nil); err != nil {
 			return
 		}
 	}

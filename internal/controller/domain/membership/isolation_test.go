@@ -11,7 +11,12 @@ import (
 
 // diskfulOn returns a diskful member replica on the given node.
 func diskfulOn(node string) *model.Resource {
-	return &model.Resource{Definition: "web", Node: node, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, DRBD: &model.ReplicaDRBD{}}
+	return &model.Resource{
+		Definition: "web",
+		Node:       node,
+		Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		DRBD:       &model.ReplicaDRBD{},
+	}
 }
 
 // isolation is the first side of a pair that must not connect, together with its reason.
@@ -39,13 +44,26 @@ func TestIsolationReason(t *testing.T) {
 	}{
 		"two diskful replicas":           {func(_, _ *model.Resource) {}, isolation{}},
 		"diskful replica and tiebreaker": {func(_, b *model.Resource) { b.Diskless = model.Tiebreaker }, isolation{}},
-		"b has no DRBD":                  {func(_, b *model.Resource) { b.DRBD = nil }, isolation{reason: membership.NoDRBD, node: "b"}},
-		"b is deleted":                   {func(_, b *model.Resource) { b.Deleting = &now }, isolation{reason: membership.Leaving, node: "b"}},
-		"b is inactive":                  {func(_, b *model.Resource) { b.Inactive = true }, isolation{reason: membership.Inactive, node: "b"}},
-		"b is joining":                   {func(_, b *model.Resource) { b.DRBD.Membership.Stage = model.StageExcluded }, isolation{reason: membership.UnknownToPeers, node: "b"}},
-		"deletion of b is deferred":      {func(_, b *model.Resource) { b.Deleting, b.DRBD.Membership.Stage = &now, model.StageDeletionDeferred }, isolation{}},
+		"b has no DRBD": {func(_, b *model.Resource) {
+			b.DRBD = nil
+		}, isolation{reason: membership.NoDRBD, node: "b"}},
+		"b is deleted": {func(_, b *model.Resource) {
+			b.Deleting = &now
+		}, isolation{reason: membership.Leaving, node: "b"}},
+		"b is inactive": {func(_, b *model.Resource) {
+			b.Inactive = true
+		}, isolation{reason: membership.Inactive, node: "b"}},
+		"b is joining": {func(_, b *model.Resource) {
+			b.DRBD.Membership.Stage = model.StageExcluded
+		}, isolation{reason: membership.UnknownToPeers, node: "b"}},
+		"deletion of b is deferred": {func(_, b *model.Resource) {
+			b.Deleting, b.DRBD.Membership.Stage = &now, model.StageDeletionDeferred
+		}, isolation{}},
 		"b has lost a disk": {func(_, b *model.Resource) {
-			b.Diskless, b.DRBD.Membership.Isolated = model.DRBDDiskless, []model.Isolation{{Node: "a", Reason: model.IsolationLostDisk}}
+			b.Diskless, b.DRBD.Membership.Isolated = model.DRBDDiskless, []model.Isolation{{
+				Node:   "a",
+				Reason: model.IsolationLostDisk,
+			}}
 		}, isolation{reason: membership.LostDisk, node: "b"}},
 		"a does not know about a new replica": {func(_, b *model.Resource) {
 			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "a", Reason: model.IsolationNewReplica}}
@@ -53,8 +71,12 @@ func TestIsolationReason(t *testing.T) {
 		"a third node does not know about a new replica": {func(_, b *model.Resource) {
 			b.DRBD.Membership.Isolated = []model.Isolation{{Node: "c", Reason: model.IsolationNewReplica}}
 		}, isolation{}},
-		"both are diskless":          {func(a, b *model.Resource) { a.Diskless, b.Diskless = model.Tiebreaker, model.DRBDDiskless }, isolation{reason: membership.NoDisks, node: "a"}},
-		"a disk is being added to b": {func(a, b *model.Resource) { a.Diskless, b.Toggle = model.Tiebreaker, model.ToggleAdding }, isolation{}},
+		"both are diskless": {func(a, b *model.Resource) {
+			a.Diskless, b.Diskless = model.Tiebreaker, model.DRBDDiskless
+		}, isolation{reason: membership.NoDisks, node: "a"}},
+		"a disk is being added to b": {func(a, b *model.Resource) {
+			a.Diskless, b.Toggle = model.Tiebreaker, model.ToggleAdding
+		}, isolation{}},
 	} {
 		a, b := diskfulOn("a"), diskfulOn("b")
 		c.change(a, b)

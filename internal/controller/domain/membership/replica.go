@@ -35,7 +35,7 @@ func IsMember(r *model.Resource) bool {
 	if r.DRBD == nil || !model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
 		return false
 	}
-	return !IsExcluded(r) || IsJoining(r) && IsDiskAnnounced(r)
+	return !IsExcluded(r) || (IsJoining(r) && IsDiskAnnounced(r))
 }
 
 // HasDiskVote reports whether DRBD on the other nodes counts r as a diskful voter. An inactive replica keeps
@@ -65,7 +65,7 @@ func IsDiskless(r *model.Resource) bool {
 // release until its peers have the data. Its instruction includes everything it needs to keep using that
 // disk.
 func MayRetainDisk(r *model.Resource) bool {
-	return r.Toggle == model.ToggleRemoving || r.Toggle == model.ToggleAddRequested && r.Removals > 0
+	return r.Toggle == model.ToggleRemoving || (r.Toggle == model.ToggleAddRequested && r.Removals > 0)
 }
 
 // IsFullyDiskless reports whether r is diskless and has no former disk that it may have to retain.
@@ -82,7 +82,7 @@ func IsDisklessForAllPeers(r *model.Resource) bool {
 
 // IsDisklessForPeer reports whether the given peer sees r as diskless.
 func IsDisklessForPeer(peer, r *model.Resource) bool {
-	return IsDisklessForAllPeers(r) || r.Toggle == model.ToggleAddRequested && isUnannouncedTo(r, peer.Node)
+	return IsDisklessForAllPeers(r) || (r.Toggle == model.ToggleAddRequested && isUnannouncedTo(r, peer.Node))
 }
 
 // IsDiskAnnounced reports whether the disk that is being added to r has been announced to at least some

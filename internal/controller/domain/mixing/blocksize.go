@@ -62,9 +62,13 @@ func checkBlock(w *model.World, d *model.Definition, r *model.Resource, number i
 	if st == nil || st.MinIOSizeBytes <= have {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidBlkSize, "Volume %d of resource '%s' cannot be placed in storage pool '%s' on node '%s'.", number, d.Name, candidate.pool, candidate.node).
-		Because("the minimum IO size of the pool is %d bytes, but the volume has been used with a block size of %d bytes", st.MinIOSizeBytes, have).
-		Fix("Choose a storage pool with a minimum IO size of at most %d bytes, or copy the data to a new resource definition with '%s' set to %d.",
+	return apierror.New(v1.FailInvalidBlkSize,
+		"Volume %d of resource '%s' cannot be placed in storage pool '%s' on node '%s'.",
+		number, d.Name, candidate.pool, candidate.node).
+		Because("the minimum IO size of the pool is %d bytes, but the volume has been used with a block size of "+
+			"%d bytes", st.MinIOSizeBytes, have).
+		Fix("Choose a storage pool with a minimum IO size of at most %d bytes, "+
+			"or copy the data to a new resource definition with '%s' set to %d.",
 			have, KeyBlockSize, min(st.MinIOSizeBytes, largestBlock)).
 		Ref("RscDfn", d.Name).Ref("VlmNr", strconv.Itoa(number)).Ref("Node", r.Node).Ref("StorPool", candidate.pool)
 }

@@ -53,9 +53,12 @@ func Check(w *model.World, d *model.Definition, r *model.Resource, number int) e
 	if desired.HasExactSize(w, d) {
 		return nil
 	}
-	return apierror.New(v1.FailStoragePoolMixingNotAllowed, "Resource '%s' cannot use a different kind of storage on node '%s'.", d.Name, r.Node).
-		Because("%s rounds volume sizes differently from the storage of the other replicas, and property '%s' is not true", candidate.kind, desired.KeyExactSize).
-		Fix("Use a storage pool of the same kind, or set the property on the resource definition or its group before the first replica is created.").
+	return apierror.New(v1.FailStoragePoolMixingNotAllowed,
+		"Resource '%s' cannot use a different kind of storage on node '%s'.", d.Name, r.Node).
+		Because("%s rounds volume sizes differently from the storage of the other replicas, "+
+			"and property '%s' is not true", candidate.kind, desired.KeyExactSize).
+		Fix("Use a storage pool of the same kind, or set the property on the resource definition or its group before "+
+			"the first replica is created.").
 		Detail("%s", describeDisks(w, disks)).Ref("RscDfn", d.Name).Ref("Node", r.Node)
 }
 
@@ -89,7 +92,8 @@ func HostSupports(st *model.NodeStatus) bool {
 // CheckExactSize rejects enabling the HasExactSize property for a definition whose devices are larger than the
 // exact size, because that would truncate a device that is in use. before is the World without the change.
 func CheckExactSize(before, w *model.World, d *model.Definition) error {
-	if old, ok := before.Definitions.Get(d.Name); !ok || desired.HasExactSize(before, old) || !desired.HasExactSize(w, d) {
+	if old, ok := before.Definitions.Get(d.Name); !ok || desired.HasExactSize(before, old) ||
+		!desired.HasExactSize(w, d) {
 		return nil
 	}
 	for _, vd := range d.Volumes {
@@ -104,9 +108,11 @@ func CheckExactSize(before, w *model.World, d *model.Definition) error {
 
 func checkVolumeExactSize(w *model.World, d *model.Definition, vd model.VolumeDefinition) error {
 	reject := func(cause string, args ...any) error {
-		return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set for resource definition '%s'.", desired.KeyExactSize, d.Name).
+		return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be set for resource definition '%s'.",
+			desired.KeyExactSize, d.Name).
 			Because(cause, args...).
-			Fix("Set it before the first replica is created. For existing data, copy the data to a new resource definition that has the property.").
+			Fix("Set it before the first replica is created. For existing data, "+
+				"copy the data to a new resource definition that has the property.").
 			Ref("RscDfn", d.Name).Ref("VlmNr", strconv.Itoa(vd.Number))
 	}
 	unknown := ""
@@ -122,11 +128,13 @@ func checkVolumeExactSize(w *model.World, d *model.Definition, vd model.VolumeDe
 		case vs.UsableKiB == 0:
 			unknown = r.Node
 		case vs.UsableKiB > exact:
-			return reject("volume %d has %d KiB on node '%s' and would be truncated to %d KiB", vd.Number, vs.UsableKiB, r.Node, exact)
+			return reject("volume %d has %d KiB on node '%s' and would be truncated to %d KiB",
+				vd.Number, vs.UsableKiB, r.Node, exact)
 		}
 	}
 	if unknown != "" {
-		return reject("the size of volume %d on node '%s' is currently unknown; the volume would be truncated if it is larger than the exact size", vd.Number, unknown)
+		return reject("the size of volume %d on node '%s' is currently unknown; "+
+			"the volume would be truncated if it is larger than the exact size", vd.Number, unknown)
 	}
 	return nil
 }
@@ -185,7 +193,8 @@ func describeDisks(w *model.World, disks []disk) string {
 		if version == "" {
 			version = "of unknown version"
 		}
-		out = append(out, fmt.Sprintf("Node '%s': storage pool '%s' of kind %s, DRBD %s.", o.node, o.pool, o.kind, version))
+		out = append(out, fmt.Sprintf("Node '%s': storage pool '%s' of kind %s, DRBD %s.",
+			o.node, o.pool, o.kind, version))
 	}
 	return strings.Join(out, "\n")
 }

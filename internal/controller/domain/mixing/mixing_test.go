@@ -59,7 +59,8 @@ func TestMixedStorage(t *testing.T) {
 		both := []v1.ResourceCreate{clustertest.OnPool("n1", "lvm"), clustertest.OnPool("n2", "zfs")}
 		c.DefineResource("data", nil)
 		c.ExpectRejected("POST", rd+"data/resources", both, allow, "LVM_THIN", "ZFS_THIN")
-		c.ExpectRejected("POST", rd+"data/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "lvm"), clustertest.OnPool("n2", "pool")}, "FILE_THIN")
+		c.ExpectRejected("POST", rd+"data/resources",
+			[]v1.ResourceCreate{clustertest.OnPool("n1", "lvm"), clustertest.OnPool("n2", "pool")}, "FILE_THIN")
 		c.Must("PUT", rd+"data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{allow: "true"}})
 		c.ExpectRejected("POST", rd+"data/resources", both, exact)
 		c.Must("PUT", rd+"data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{exact: "true"}})
@@ -84,8 +85,10 @@ func TestMixedStorage(t *testing.T) {
 		c.Must("POST", rd+"plain/resources/n2/make-available", v1.ResourceMakeAvailable{})
 		c.AwaitDisks("plain", map[string]string{"n1": "UpToDate", "n2": "Diskless"})
 		c.ExpectRejected("PUT", rd+"plain/resources/n2/toggle-disk/diskful/zfs", nil, exact)
-		c.ExpectRejected("PUT", rd+"plain", v1.ResourceDefinitionModify{OverrideProps: map[string]string{exact: "true"}}, exact, "65537")
-		c.ExpectRejected("PUT", "/v1/resource-groups/DfltRscGrp", v1.ResourceGroupModify{OverrideProps: map[string]string{exact: "true"}}, exact, "plain")
+		c.ExpectRejected("PUT", rd+"plain",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{exact: "true"}}, exact, "65537")
+		c.ExpectRejected("PUT", "/v1/resource-groups/DfltRscGrp",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{exact: "true"}}, exact, "plain")
 	})
 }
 
@@ -95,13 +98,19 @@ func TestMixedStorageAutoplace(t *testing.T) {
 		c := mixedStorageCluster(t)
 		defer c.Close()
 		count := v1.FlexInt(2)
-		group := v1.ResourceGroup{Name: "mixed", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count, NodeNameList: []string{"n1", "n2"},
-			StoragePoolList: []string{"lvm", "zfs"}}}
+		group := v1.ResourceGroup{
+			Name: "mixed",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count, NodeNameList: []string{"n1", "n2"},
+				StoragePoolList: []string{"lvm", "zfs"}},
+		}
 		c.Must("POST", "/v1/resource-groups", group)
 		spawn := v1.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{65536}}
-		c.ExpectRejected("POST", "/v1/resource-groups/mixed/spawn", spawn, "AllowMixingStoragePoolDriver", "DrbdOptions/ExactSize")
-		c.Must("POST", "/v1/controller/properties", v1.ControllerPropsModify{OverrideProps: map[string]string{"AllowMixingStoragePoolDriver": "true"}})
-		c.Must("PUT", "/v1/resource-groups/mixed", v1.ResourceGroupModify{OverrideProps: map[string]string{"DrbdOptions/ExactSize": "true"}})
+		c.ExpectRejected("POST", "/v1/resource-groups/mixed/spawn", spawn, "AllowMixingStoragePoolDriver",
+			"DrbdOptions/ExactSize")
+		c.Must("POST", "/v1/controller/properties",
+			v1.ControllerPropsModify{OverrideProps: map[string]string{"AllowMixingStoragePoolDriver": "true"}})
+		c.Must("PUT", "/v1/resource-groups/mixed",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{"DrbdOptions/ExactSize": "true"}})
 		c.Must("POST", "/v1/resource-groups/mixed/spawn", spawn)
 		time.Sleep(time.Minute) // simulated time
 		got := c.DiskStates("web")
@@ -117,14 +126,20 @@ func TestMixedStorageChecksAllVolumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := mixedStorageCluster(t)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "db"}})
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "db"}})
 		for _, pool := range []string{"lvm", "zfs"} {
-			c.Must("POST", "/v1/resource-definitions/db/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
-				SizeKiB: 65536, Props: map[string]string{"StorPoolName": pool}}})
+			c.Must("POST", "/v1/resource-definitions/db/volume-definitions",
+				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
+					SizeKiB: 65536, Props: map[string]string{"StorPoolName": pool}}})
 		}
-		c.Must("POST", "/v1/resource-definitions/db/resources", []v1.ResourceCreate{{Resource: &v1.Resource{NodeName: "n3"}}})
+		c.Must("POST", "/v1/resource-definitions/db/resources",
+			[]v1.ResourceCreate{{Resource: &v1.Resource{NodeName: "n3"}}})
 		count := v1.FlexInt(2)
-		filter := v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count, StoragePoolList: []string{"lvm", "zfs"}}}
+		filter := v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{
+			PlaceCount:      &count,
+			StoragePoolList: []string{"lvm", "zfs"},
+		}}
 		const path = "/v1/resource-definitions/db/autoplace"
 		_, body := c.Call("POST", path+"?dry_run=true", filter)
 		var plan v1.Plan
@@ -135,7 +150,8 @@ func TestMixedStorageChecksAllVolumes(t *testing.T) {
 		for _, v := range plan.Placement {
 			if pool := v.Node + "/" + v.StoragePool; pool == "n1/lvm" || pool == "n2/zfs" {
 				evaluated++
-				if v.Decision != "rejected" || v.Code != "mixing_not_allowed" || !strings.Contains(v.Reason, "ZFS_THIN on node n3") {
+				if v.Decision != "rejected" || v.Code != "mixing_not_allowed" ||
+					!strings.Contains(v.Reason, "ZFS_THIN on node n3") {
 					t.Errorf("%s/%s is %s: %s (%s)", v.Node, v.StoragePool, v.Decision, v.Reason, v.Code)
 				}
 			}

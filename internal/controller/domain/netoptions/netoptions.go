@@ -127,10 +127,16 @@ func levels(w *model.World, group, definition, a, b string) []prop.Level {
 		s.ResourceDefinition = prop.Level{Name: describe.DefinitionName(d.Name), Props: d.Props}
 	}
 	if c, ok := w.NodeConns.Get(a, b); ok {
-		s.NodeConnection = prop.Level{Name: fmt.Sprintf("the node connection of '%s' and '%s'", c.A, c.B), Props: c.Props}
+		s.NodeConnection = prop.Level{
+			Name:  fmt.Sprintf("the node connection of '%s' and '%s'", c.A, c.B),
+			Props: c.Props,
+		}
 	}
 	if c, ok := w.ResourceConns.Get(definition, a, b); ok {
-		s.ResourceConnection = prop.Level{Name: fmt.Sprintf("the resource connection of '%s' and '%s'", c.A, c.B), Props: c.Props}
+		s.ResourceConnection = prop.Level{
+			Name:  fmt.Sprintf("the resource connection of '%s' and '%s'", c.A, c.B),
+			Props: c.Props,
+		}
 	}
 	return s.ConnectionOptions()
 }
@@ -149,9 +155,12 @@ func check(before, after []prop.Level) error {
 			protocol.Value = protocolDefault
 		}
 		allowed := strings.Join(strings.Split(n.protocols, ""), " or ")
-		return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be '%s' together with protocol %s.", n.key, option.Value, protocol.Value).
-			Because("DRBD accepts that value, set on %s, only with protocol %s; the effective protocol is %s, %s", option.Name, allowed, protocol.Value, origin).
-			Fix("Set '%s' to %s first or in the same request, or remove '%s' from %s.", keyProtocol, allowed, n.key, option.Name)
+		return apierror.New(v1.FailInvalidProp, "Property '%s' cannot be '%s' together with protocol %s.",
+			n.key, option.Value, protocol.Value).
+			Because("DRBD accepts that value, set on %s, only with protocol %s; the effective protocol is %s, %s",
+				option.Name, allowed, protocol.Value, origin).
+			Fix("Set '%s' to %s first or in the same request, or remove '%s' from %s.",
+				keyProtocol, allowed, n.key, option.Name)
 	}
 	return nil
 }

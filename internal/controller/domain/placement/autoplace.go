@@ -18,11 +18,19 @@ import (
 
 // Query converts a select filter to a placer query.
 func Query(w *model.World, f *v1.AutoSelectFilter, stack []v1.LayerType) (placer.Query, error) {
-	q := placer.Query{NodeNames: f.NodeNameList, StoragePools: f.StoragePoolList, DisklessPools: f.StoragePoolDisklessList,
-		NotWith: f.NotPlaceWithRsc, ReplicasOnSame: f.ReplicasOnSame, ReplicasOnDifferent: f.ReplicasOnDifferent,
-		LayerStack: stack, Providers: kinds(f.ProviderList), Weights: weights(w),
-		HasResource: func(node, name string) bool { _, ok := w.Resources.Get(name, node); return ok },
-		Resources:   func(node string) iter.Seq[string] { return resourcesOn(w, node) }}
+	q := placer.Query{
+		NodeNames:           f.NodeNameList,
+		StoragePools:        f.StoragePoolList,
+		DisklessPools:       f.StoragePoolDisklessList,
+		NotWith:             f.NotPlaceWithRsc,
+		ReplicasOnSame:      f.ReplicasOnSame,
+		ReplicasOnDifferent: f.ReplicasOnDifferent,
+		LayerStack:          stack,
+		Providers:           kinds(f.ProviderList),
+		Weights:             weights(w),
+		HasResource:         func(node, name string) bool { _, ok := w.Resources.Get(name, node); return ok },
+		Resources:           func(node string) iter.Seq[string] { return resourcesOn(w, node) },
+	}
 	if f.PlaceCount != nil {
 		q.PlaceCount = int(*f.PlaceCount)
 	}
@@ -58,22 +66,30 @@ func resourcesOn(w *model.World, node string) iter.Seq[string] {
 
 // Autoplace adds the replicas that a definition is missing. override is applied on top of the filter of the
 // definition's group.
-func Autoplace(tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+func Autoplace(
+	tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter, requested []v1.LayerType,
+) ([]v1.ApiCallRc, error) {
 	return autoplace(tx, trace, definition, override, requested, false)
 }
 
 // PlaceOnNode adds a diskful replica on a node that the user specified. The placer chooses only the storage
 // pool.
-func PlaceOnNode(tx *model.Tx, trace *placer.Trace, definition, node string, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+func PlaceOnNode(
+	tx *model.Tx, trace *placer.Trace, definition, node string, requested []v1.LayerType,
+) ([]v1.ApiCallRc, error) {
 	one := v1.FlexInt(1)
 	override := v1.AutoSelectFilter{AdditionalPlaceCount: &one, NodeNameList: []string{node}}
 	return autoplace(tx, trace, definition, &override, requested, true)
 }
 
-func autoplace(tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter, requested []v1.LayerType, explicitNode bool) ([]v1.ApiCallRc, error) {
+func autoplace(
+	tx *model.Tx, trace *placer.Trace, definition string, override *v1.AutoSelectFilter, requested []v1.LayerType,
+	explicitNode bool,
+) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(definition)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition), "RscDfn", definition)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(definition),
+			"RscDfn", definition)
 	}
 	if err := CheckNodesExist(tx.World, override); err != nil {
 		return nil, err
@@ -96,7 +112,8 @@ func autoplace(tx *model.Tx, trace *placer.Trace, definition string, override *v
 	if q.ExplicitNode = explicitNode; !explicitNode {
 		q.Veto = nodesWithLeftovers(tx.World, d.Name)
 	}
-	q.Resource, q.AllowMixing, q.MinIOSizeBytes = d.Name, mixing.IsAllowed(tx.World, d), mixing.FrozenBlockSize(tx.World, d)
+	q.Resource, q.AllowMixing, q.MinIOSizeBytes = d.Name, mixing.IsAllowed(tx.World, d),
+		mixing.FrozenBlockSize(tx.World, d)
 	if q.VolumeSizesKiB, err = volumeSizes(tx.World, d, stack); err != nil {
 		return nil, err
 	}
@@ -112,7 +129,9 @@ func FilterFor(w *model.World, d *model.Definition, override *v1.AutoSelectFilte
 	return Overlay(base, override)
 }
 
-func placeAndAdd(tx *model.Tx, trace *placer.Trace, d *model.Definition, q placer.Query, stack []v1.LayerType) ([]v1.ApiCallRc, error) {
+func placeAndAdd(
+	tx *model.Tx, trace *placer.Trace, d *model.Definition, q placer.Query, stack []v1.LayerType,
+) ([]v1.ApiCallRc, error) {
 	nodes, pools, deployed := Nodes(tx.World), Pools(tx.World), Replicas(tx.World, d.Name)
 	res, err := placeOrAll(nodes, pools, deployed, q)
 	trace.Add(res)
@@ -147,7 +166,8 @@ func placeAndAdd(tx *model.Tx, trace *placer.Trace, d *model.Definition, q place
 		done.ObjRefs["StoragePool/"+n+"/0"] = c.Name + "," + string(c.Kind)
 		quotedNodes = append(quotedNodes, "'"+c.Node+"'")
 	}
-	done.Message = fmt.Sprintf("Resource '%s' was placed on %s: %s.", d.Name, nodeCount(len(res.Chosen)), strings.Join(quotedNodes, ", "))
+	done.Message = fmt.Sprintf("Resource '%s' was placed on %s: %s.",
+		d.Name, nodeCount(len(res.Chosen)), strings.Join(quotedNodes, ", "))
 	return append([]v1.ApiCallRc{done}, out...), nil
 }
 
@@ -176,7 +196,9 @@ func Adjust(tx *model.Tx, trace *placer.Trace, definition string, override *v1.A
 }
 
 // placeOrAll places the desired number of replicas, or as many as possible if the place count is negative.
-func placeOrAll(nodes []*placer.Node, pools []*placer.Pool, deployed []placer.Replica, q placer.Query) (placer.Result, error) {
+func placeOrAll(
+	nodes []*placer.Node, pools []*placer.Pool, deployed []placer.Replica, q placer.Query,
+) (placer.Result, error) {
 	if q.PlaceCount >= 0 || q.Additional > 0 {
 		return placer.Place(nodes, pools, deployed, q)
 	}

@@ -117,7 +117,8 @@ func BalanceBlockers(w *model.World, definition string) (blockers []string, notB
 		}
 	}
 	if skipped > limit {
-		blockers = append(blockers, fmt.Sprintf("the disks of %d replicas are skipped, but property %s allows only %d", skipped, keyBalanceSkip, limit))
+		blockers = append(blockers, fmt.Sprintf("the disks of %d replicas are skipped, but property %s allows only %d",
+			skipped, keyBalanceSkip, limit))
 	}
 	if !upToDate {
 		blockers = append(blockers, "no replica is known to be UpToDate and online")
@@ -239,8 +240,11 @@ func SurplusNotice(tx *model.Tx, definition string) []v1.ApiCallRc {
 		return nil
 	}
 	grace := seconds(tx.Props()[keyBalanceGrace])
-	rc := apicall.Info(v1.InfoNoop, fmt.Sprintf("Resource '%s' now has %d diskful replicas, but resource group '%s' requests %d. Surplus replicas are removed after %s.",
-		d.Name, have, d.Group, g.PlaceCount(), grace))
-	rc.Correction = fmt.Sprintf("To keep them, increase the group's place count, or set property %s of the resource definition to false.", keyBalance)
+	rc := apicall.Info(v1.InfoNoop,
+		fmt.Sprintf("Resource '%s' now has %d diskful replicas, but resource group '%s' requests %d. "+
+			"Surplus replicas are removed after %s.",
+			d.Name, have, d.Group, g.PlaceCount(), grace))
+	rc.Correction = fmt.Sprintf("To keep them, increase the group's place count, "+
+		"or set property %s of the resource definition to false.", keyBalance)
 	return []v1.ApiCallRc{rc}
 }

@@ -18,7 +18,12 @@ func replicated(have int, age time.Duration, disk string, change func(*model.Tx)
 	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 	two := v1.FlexInt(2)
 	tx.PutGroup(&model.Group{Name: "grp", Filter: v1.AutoSelectFilter{PlaceCount: &two}})
-	tx.PutDefinition(&model.Definition{Name: "data", Group: "grp", Stack: stack, Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 10}}})
+	tx.PutDefinition(&model.Definition{
+		Name:    "data",
+		Group:   "grp",
+		Stack:   stack,
+		Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 10}},
+	})
 	for i := range 4 {
 		name := fmt.Sprintf("n%d", i)
 		tx.PutNode(&model.Node{Name: name, Type: model.NodeSatellite})
@@ -31,7 +36,13 @@ func replicated(have int, age time.Duration, disk string, change func(*model.Tx)
 			continue
 		}
 		created := now.Add(-age)
-		tx.PutResource(&model.Resource{Definition: "data", Node: name, Stack: stack, Created: &created, Volumes: []model.Volume{{Pool: "pool"}}})
+		tx.PutResource(&model.Resource{
+			Definition: "data",
+			Node:       name,
+			Stack:      stack,
+			Created:    &created,
+			Volumes:    []model.Volume{{Pool: "pool"}},
+		})
 		tx.SetResourceStatus(&model.ResourceStatus{Definition: "data", Node: name, Progress: model.ProgressReady,
 			Volumes: []model.VolumeStatus{{UsableKiB: 1 << 10, DiskState: disk}}})
 	}
@@ -86,7 +97,8 @@ func TestBalance(t *testing.T) {
 				}
 			}
 			if replicas != c.replicas || going != c.deleting {
-				t.Errorf("%d replicas, %d of them being deleted; want %d and %d", replicas, going, c.replicas, c.deleting)
+				t.Errorf("%d replicas, %d of them being deleted; want %d and %d",
+					replicas, going, c.replicas, c.deleting)
 			}
 		})
 	}

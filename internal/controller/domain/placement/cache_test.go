@@ -47,7 +47,11 @@ func changeAny(t *rapid.T, tx *model.Tx) {
 	node := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "node")
 	pool := rapid.SampledFrom([]string{"p", "q"}).Draw(t, "pool")
 	n := rapid.Int64Range(1, 3).Draw(t, "number")
-	props := map[string]string{placer.KeyRatio: fmt.Sprint(n), placer.KeyMinThinFree: fmt.Sprint(n * 10), keyTarget: fmt.Sprint(n == 1)}
+	props := map[string]string{
+		placer.KeyRatio:       fmt.Sprint(n),
+		placer.KeyMinThinFree: fmt.Sprint(n * 10),
+		keyTarget:             fmt.Sprint(n == 1),
+	}
 	switch rapid.IntRange(0, 9).Draw(t, "what") {
 	case 0:
 		tx.PutNode(&model.Node{Name: node, Type: model.NodeSatellite, Evacuating: n == 2, Props: props})
@@ -56,8 +60,14 @@ func changeAny(t *rapid.T, tx *model.Tx) {
 	case 2:
 		tx.SetNodeStatus(&model.NodeStatus{Node: node, State: model.ConnOffline, Reason: fmt.Sprint(n)})
 	case 3, 4:
-		kind := rapid.SampledFrom([]v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindLvmThin, v1.ProviderKindDiskless}).Draw(t, "kind")
-		tx.PutPool(&model.Pool{Node: node, Name: pool, Kind: kind, Props: map[string]string{keyTarget: fmt.Sprint(n == 1)}})
+		kind := rapid.SampledFrom([]v1.ProviderKind{v1.ProviderKindLvm, v1.ProviderKindLvmThin,
+			v1.ProviderKindDiskless}).Draw(t, "kind")
+		tx.PutPool(&model.Pool{
+			Node:  node,
+			Name:  pool,
+			Kind:  kind,
+			Props: map[string]string{keyTarget: fmt.Sprint(n == 1)},
+		})
 	case 5:
 		tx.SetPoolStatus(&model.PoolStatus{Node: node, Pool: pool, Known: true, FreeKiB: n, TotalKiB: 3})
 	case 6:

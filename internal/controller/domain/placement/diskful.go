@@ -16,7 +16,9 @@ import (
 
 // addDiskful creates a diskful replica at the location that the placer chose, or adds a disk to the diskless
 // replica that is already there. addedNodes lists all nodes of the placement.
-func addDiskful(tx *model.Tx, d *model.Definition, c placer.Decision, stack []v1.LayerType, from string, addedNodes ...string) ([]v1.ApiCallRc, error) {
+func addDiskful(
+	tx *model.Tx, d *model.Definition, c placer.Decision, stack []v1.LayerType, from string, addedNodes ...string,
+) ([]v1.ApiCallRc, error) {
 	old, ok := tx.Resources.Get(d.Name, c.Node)
 	hasDiskless := ok && old.Deleting == nil && old.Diskless != model.Diskful
 	if hasDiskless && model.HasLayer(old.Stack, v1.LayerTypeDrbd) {
@@ -62,8 +64,11 @@ func AddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk replica.
 	if err != nil {
 		return nil, err
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "Adding a disk to " + describe.ResourceName(d.Name, r.Node) + ".",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": r.Node, "UUID": next.UUID}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: "Adding a disk to " + describe.ResourceName(d.Name, r.Node) + ".",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": r.Node, "UUID": next.UUID},
+	}}, nil
 }
 
 // formerPool returns the pool with storage to which a volume of a diskless replica is still assigned, or "".
@@ -89,7 +94,9 @@ func undoPlacement(tx *model.Tx, definition string, placed []placer.Decision) {
 
 // FindReplacement finds the location for a replica that replaces the replica on node from, as if that replica
 // were already gone. If targets is not empty, only those nodes are used. The excluded nodes are never used.
-func FindReplacement(w *model.World, d *model.Definition, from string, targets, excluded []string) (placer.Decision, error) {
+func FindReplacement(
+	w *model.World, d *model.Definition, from string, targets, excluded []string,
+) (placer.Decision, error) {
 	filter := v1.AutoSelectFilter{}
 	if g, ok := w.Groups.Get(d.Group); ok {
 		filter = g.Filter
@@ -103,7 +110,9 @@ func FindReplacement(w *model.World, d *model.Definition, from string, targets, 
 	q.MinIOSizeBytes = mixing.FrozenBlockSize(w, d)
 	if len(targets) > 0 {
 		q.NodeNames = slices.DeleteFunc(slices.Clone(targets), func(n string) bool {
-			return len(filter.NodeNameList) > 0 && !slices.ContainsFunc(filter.NodeNameList, func(l string) bool { return model.Key(l) == model.Key(n) })
+			return len(filter.NodeNameList) > 0 && !slices.ContainsFunc(filter.NodeNameList, func(l string) bool {
+				return model.Key(l) == model.Key(n)
+			})
 		})
 		if len(q.NodeNames) == 0 {
 			q.NodeNames = targets

@@ -35,7 +35,8 @@ func Overlay(base v1.AutoSelectFilter, override *v1.AutoSelectFilter) (v1.AutoSe
 	}
 	lists := []struct{ to, from *[]string }{
 		{&out.NodeNameList, &override.NodeNameList}, {&out.StoragePoolList, &override.StoragePoolList},
-		{&out.StoragePoolDisklessList, &override.StoragePoolDisklessList}, {&out.NotPlaceWithRsc, &override.NotPlaceWithRsc},
+		{&out.StoragePoolDisklessList, &override.StoragePoolDisklessList},
+		{&out.NotPlaceWithRsc, &override.NotPlaceWithRsc},
 		{&out.ReplicasOnSame, &override.ReplicasOnSame}, {&out.ReplicasOnDifferent, &override.ReplicasOnDifferent},
 		{&out.LayerStack, &override.LayerStack}, {&out.ProviderList, &override.ProviderList},
 	}
@@ -99,7 +100,8 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 	for _, p := range f.ProviderList {
 		if capability.Of(v1.ProviderKind(strings.ToUpper(p))).Kind == "" {
 			return apierror.New(v1.FailInvalidProvider, "'%s' is not a valid storage provider.", p).
-				Because("field 'provider_list' has an unknown value").Fix("Use %s.", capability.Names(capability.Implemented))
+				Because("field 'provider_list' has an unknown value").
+				Fix("Use %s.", capability.Names(capability.Implemented))
 		}
 	}
 	if f.NotPlaceWithRscRegex != nil {
@@ -123,7 +125,8 @@ func CheckFilter(f *v1.AutoSelectFilter) error {
 	for k, n := range f.XReplicasOnDifferentMap {
 		if n < 1 {
 			return apierror.New(v1.FailInvalidRequest, "%d is not a valid number of replicas for '%s'.", n, k).
-				Because("field 'x_replicas_on_different_map' requires numbers of at least 1").Fix("Specify the number of replicas per value.")
+				Because("field 'x_replicas_on_different_map' requires numbers of at least 1").
+				Fix("Specify the number of replicas per value.")
 		}
 	}
 	return nil
@@ -138,10 +141,15 @@ func UnknownPoolWarnings(w *model.World, f *v1.AutoSelectFilter) []v1.ApiCallRc 
 			known = known || model.Key(p.Name) == model.Key(name)
 		}
 		if !known {
-			out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "No node has a storage pool '" + name + "'.",
-				Cause:      "The filter lists this pool, so nothing can be placed until it exists, unless the filter also lists another pool.",
-				Correction: "Create it with 'storage-pool create', or correct the name. 'storage-pool list' lists the existing pools.",
-				ObjRefs:    map[string]string{"StorPoolDfn": name}})
+			out = append(out, v1.ApiCallRc{
+				RetCode: v1.WarnNotFound,
+				Message: "No node has a storage pool '" + name + "'.",
+				Cause: "The filter lists this pool, so nothing can be placed until it exists, " +
+					"unless the filter also lists another pool.",
+				Correction: "Create it with 'storage-pool create', or correct the name. " +
+					"'storage-pool list' lists the existing pools.",
+				ObjRefs: map[string]string{"StorPoolDfn": name},
+			})
 		}
 	}
 	return out

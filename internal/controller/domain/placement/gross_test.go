@@ -20,7 +20,10 @@ func TestStorageKiBMatchesLayers(t *testing.T) {
 			rt.Fatal(err)
 		}
 		vd := model.VolumeDefinition{SizeKiB: net}
-		r := &model.Resource{Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, DRBD: &model.ReplicaDRBD{PeerSlots: peers}}
+		r := &model.Resource{
+			Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			DRBD:  &model.ReplicaDRBD{PeerSlots: peers},
+		}
 		if got := model.StorageKiB(&vd, r, &model.Volume{}); got != want {
 			rt.Fatalf("%d KiB for %d peers: %d, want %d", net, peers, got, want)
 		}
@@ -31,10 +34,33 @@ func TestStorageKiBMatchesLayers(t *testing.T) {
 		v    model.Volume
 		want int64
 	}{
-		"plain":         {vd: model.VolumeDefinition{SizeKiB: 1024}, r: model.Resource{Stack: []v1.LayerType{v1.LayerTypeStorage}}, want: 1024},
-		"gross":         {vd: model.VolumeDefinition{SizeKiB: 1024, Gross: true}, r: model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}, want: 1024},
-		"encrypted":     {vd: model.VolumeDefinition{SizeKiB: 1000}, r: model.Resource{Stack: []v1.LayerType{v1.LayerTypeLuks, v1.LayerTypeStorage}}, want: 1024 + 16<<10},
-		"external meta": {vd: model.VolumeDefinition{SizeKiB: 1024}, r: model.Resource{DRBD: &model.ReplicaDRBD{PeerSlots: 7}, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}}, v: model.Volume{Parts: []model.VolumePart{{Suffix: ".meta"}}}, want: 1024},
+		"plain": {
+			vd:   model.VolumeDefinition{SizeKiB: 1024},
+			r:    model.Resource{Stack: []v1.LayerType{v1.LayerTypeStorage}},
+			want: 1024,
+		},
+		"gross": {
+			vd: model.VolumeDefinition{SizeKiB: 1024, Gross: true},
+			r: model.Resource{
+				DRBD:  &model.ReplicaDRBD{PeerSlots: 7},
+				Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			},
+			want: 1024,
+		},
+		"encrypted": {
+			vd:   model.VolumeDefinition{SizeKiB: 1000},
+			r:    model.Resource{Stack: []v1.LayerType{v1.LayerTypeLuks, v1.LayerTypeStorage}},
+			want: 1024 + 16<<10,
+		},
+		"external meta": {
+			vd: model.VolumeDefinition{SizeKiB: 1024},
+			r: model.Resource{
+				DRBD:  &model.ReplicaDRBD{PeerSlots: 7},
+				Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			},
+			v:    model.Volume{Parts: []model.VolumePart{{Suffix: ".meta"}}},
+			want: 1024,
+		},
 	} {
 		if got := model.StorageKiB(&c.vd, &c.r, &c.v); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)

@@ -39,15 +39,24 @@ type nodeInputs struct {
 
 func describeNode(u nodeInputs) *placer.Node {
 	n := u.Node
-	p := &placer.Node{Name: n.Name, SupportsMixing: mixing.HostSupports(u.Status), Props: n.Props, Evacuating: n.Evacuating, Evicted: n.Evicted,
-		Deleting: n.Deleting != nil, ResourceCount: u.Resources, NoAutoplace: prop.IsFalse(n.Props[keyTarget])}
+	p := &placer.Node{
+		Name:           n.Name,
+		SupportsMixing: mixing.HostSupports(u.Status),
+		Props:          n.Props,
+		Evacuating:     n.Evacuating,
+		Evicted:        n.Evicted,
+		Deleting:       n.Deleting != nil,
+		ResourceCount:  u.Resources,
+		NoAutoplace:    prop.IsFalse(n.Props[keyTarget]),
+	}
 	if _, setOnNode := n.Props[keyTarget]; !setOnNode {
 		p.NoAutoplace = u.clusterDisabled
 	}
 	if st := u.Status; st != nil {
 		p.Online = st.State == model.ConnOnline
 		if st.Host != nil {
-			p.Layers, p.Providers, p.UnsupportedReasons = st.Host.LayerSet, st.Host.ProviderSet, st.Host.UnsupportedReasons
+			p.Layers, p.Providers, p.UnsupportedReasons = st.Host.LayerSet, st.Host.ProviderSet,
+				st.Host.UnsupportedReasons
 		}
 	}
 	if !p.Online {
@@ -134,8 +143,16 @@ func (w *poolResolver) nodeOf(node string) *model.Node {
 
 func describePool(u poolInputs) *placer.Pool {
 	p, t := u.Pool, u.Reservation
-	out := &placer.Pool{Node: p.Node, Name: p.Name, Kind: p.Kind, Thin: isThin(p), Diskless: p.Diskless(),
-		ReservedKiB: t.ReservedKiB, SharedSpace: p.SharedSpace, NoAutoplace: prop.IsFalse(p.Props[keyTarget]) || capability.Of(p.Kind).Stack != nil}
+	out := &placer.Pool{
+		Node:        p.Node,
+		Name:        p.Name,
+		Kind:        p.Kind,
+		Thin:        isThin(p),
+		Diskless:    p.Diskless(),
+		ReservedKiB: t.ReservedKiB,
+		SharedSpace: p.SharedSpace,
+		NoAutoplace: prop.IsFalse(p.Props[keyTarget]) || capability.Of(p.Kind).Stack != nil,
+	}
 	if st := u.Status; st != nil {
 		out.CapacityKnown, out.FreeKiB, out.TotalKiB = st.Known, st.FreeKiB, st.TotalKiB
 		out.MinIOSizeBytes = st.MinIOSizeBytes
@@ -189,7 +206,7 @@ func Replicas(w *model.World, definition string) []placer.Replica {
 	rs := replica.Replicas(w, definition)
 	for r := range w.Resources.Under(definition) {
 		// Pending disk additions, disk removals and migrations count as completed.
-		diskless := r.Diskless != model.Diskful && !replica.IsAddingDisk(r) || replica.IsRemovingDisk(r)
+		diskless := (r.Diskless != model.Diskful && !replica.IsAddingDisk(r)) || replica.IsRemovingDisk(r)
 		p := placer.Replica{Node: r.Node, Diskless: diskless, Tiebreaker: diskless && r.Diskless == model.Tiebreaker,
 			SkipDisk: prop.IsTrue(r.Props[replica.KeySkipDisk]),
 			Deleting: r.Deleting != nil || replica.MigrationTarget(rs, r.Node) != nil,

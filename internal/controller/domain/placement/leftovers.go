@@ -16,15 +16,20 @@ import (
 func nodesWithLeftovers(w *model.World, definition string) map[string]string {
 	out := map[string]string{}
 	for n := range w.NodeStatus.All {
-		if n.Host == nil || !slices.ContainsFunc(n.Host.Leftovers, func(r link.DRBDRunning) bool { return model.Key(r.Name) == model.Key(definition) }) {
+		if n.Host == nil || !slices.ContainsFunc(n.Host.Leftovers, func(r link.DRBDRunning) bool {
+			return model.Key(r.Name) == model.Key(definition)
+		}) {
 			continue
 		}
 		if _, hasReplica := w.Resources.Get(definition, n.Node); !hasReplica {
-			out[n.Node] = fmt.Sprintf("DRBD is running another resource with that name on the node; if its data is not needed, stop it with 'drbdsetup down %s' and reconnect the node", definition)
+			out[n.Node] = fmt.Sprintf("DRBD is running another resource with that name on the node; "+
+				"if its data is not needed, stop it with 'drbdsetup down %s' and reconnect the node", definition)
 		}
 	}
 	for st := range w.PoolStatus.All {
-		if !slices.ContainsFunc(st.Leftovers, func(name string) bool { return model.Key(name) == model.Key(definition) }) {
+		if !slices.ContainsFunc(st.Leftovers, func(name string) bool {
+			return model.Key(name) == model.Key(definition)
+		}) {
 			continue
 		}
 		p, known := w.Pools.Get(st.Node, st.Pool)
@@ -36,7 +41,8 @@ func nodesWithLeftovers(w *model.World, definition string) map[string]string {
 			if p.Kind == v1.ProviderKindLvmThin {
 				location, _, _ = strings.Cut(location, "/") // the volume is in the volume group, next to its thin pool
 			}
-			out[st.Node] = fmt.Sprintf("storage pool '%s' on the node has an old volume with that name, %s/%s_00000; remove it if its data is not needed", st.Pool, location, definition)
+			out[st.Node] = fmt.Sprintf("storage pool '%s' on the node has an old volume with that name, %s/%s_00000; "+
+				"remove it if its data is not needed", st.Pool, location, definition)
 		}
 	}
 	return out

@@ -53,15 +53,29 @@ func poolsInUse(w *model.World, definition string) []string {
 
 // preferredPool returns the pool that the placer chooses among the given pools of a node, or "". The user
 // chose the node, so the group's node constraints do not apply.
-func preferredPool(w *model.World, d *model.Definition, node string, among []string, filter *v1.AutoSelectFilter, stack []v1.LayerType) string {
+func preferredPool(
+	w *model.World, d *model.Definition, node string, among []string, filter *v1.AutoSelectFilter, stack []v1.LayerType,
+) string {
 	sizes, err := volumeSizes(w, d, stack)
 	if err != nil {
 		return ""
 	}
-	deployed := slices.DeleteFunc(Replicas(w, d.Name), func(r placer.Replica) bool { return model.Key(r.Node) == model.Key(node) })
-	res, err := placer.Place(Nodes(w), Pools(w), deployed, placer.Query{Resource: d.Name, Additional: 1, ExplicitNode: true,
-		NodeNames: []string{node}, StoragePools: among, Providers: kinds(filter.ProviderList), LayerStack: stack, VolumeSizesKiB: sizes,
-		AllowMixing: mixing.IsAllowed(w, d), MinIOSizeBytes: mixing.FrozenBlockSize(w, d), Weights: weights(w)})
+	deployed := slices.DeleteFunc(Replicas(w, d.Name), func(r placer.Replica) bool {
+		return model.Key(r.Node) == model.Key(node)
+	})
+	res, err := placer.Place(Nodes(w), Pools(w), deployed, placer.Query{
+		Resource:       d.Name,
+		Additional:     1,
+		ExplicitNode:   true,
+		NodeNames:      []string{node},
+		StoragePools:   among,
+		Providers:      kinds(filter.ProviderList),
+		LayerStack:     stack,
+		VolumeSizesKiB: sizes,
+		AllowMixing:    mixing.IsAllowed(w, d),
+		MinIOSizeBytes: mixing.FrozenBlockSize(w, d),
+		Weights:        weights(w),
+	})
 	if err != nil || len(res.Chosen) == 0 {
 		return ""
 	}

@@ -22,8 +22,10 @@ func checkFreeSpace(w *model.World, p *model.Pool, kib int64) error {
 	if usable >= kib {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' does not have enough space.", p.Name, p.Node).
-		Because("%d KiB are needed, but only %d KiB are available: %d KiB of %d KiB are free, and %d KiB are committed to volumes",
+	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' does not have enough space.",
+		p.Name, p.Node).
+		Because("%d KiB are needed, but only %d KiB are available: %d KiB of %d KiB are free, "+
+			"and %d KiB are committed to volumes",
 			kib, usable, pp.FreeKiB, pp.TotalKiB, pp.ReservedKiB).
 		Fix("Choose a smaller size or another pool, or add storage%s.", ratioHint(pp)).
 		Ref("Node", p.Node).Ref("StorPoolDfn", p.Name)
@@ -42,9 +44,11 @@ func checkPoolUsable(w *model.World, p *model.Pool) error {
 	if !ok || st.Problem == nil || !w.Online(p.Node) {
 		return nil
 	}
-	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' on node '%s' cannot be used.", p.Name, p.Node).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' on node '%s' cannot be used.",
+		p.Name, p.Node).
 		Because("%s", st.Problem.Message).Detail("%s", st.Problem.Cause).
-		Fix("%s The satellite rescans the pool automatically.", st.Problem.Correction).Ref("Node", p.Node).Ref("StorPoolDfn", p.Name)
+		Fix("%s The satellite rescans the pool automatically.", st.Problem.Correction).Ref("Node", p.Node).
+		Ref("StorPoolDfn", p.Name)
 }
 
 // CheckSpace checks that the pools of a manually created replica have enough space.
@@ -88,7 +92,12 @@ func CheckDisk(w *model.World, d *model.Definition, r *model.Resource, disk repl
 		if !ok {
 			continue
 		}
-		p, err := replica.PoolFor(w, d, vd, replica.Spec{Node: r.Node, Pool: disk.Pool, FallbackPool: disk.FallbackPool, Props: r.Props})
+		p, err := replica.PoolFor(w, d, vd, replica.Spec{
+			Node:         r.Node,
+			Pool:         disk.Pool,
+			FallbackPool: disk.FallbackPool,
+			Props:        r.Props,
+		})
 		if err != nil {
 			return err
 		}

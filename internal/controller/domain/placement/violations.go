@@ -44,8 +44,15 @@ func newViolationChecker(w *model.World, g *model.Group) (*violationChecker, err
 	if err != nil {
 		return nil, err
 	}
-	c := &violationChecker{w: w, q: q, nodes: map[string]*placer.Node{}, keys: slices.Collect(maps.Keys(q.XReplicasOnDifferent)),
-		classOf: map[[2]string]uint32{}, classes: map[string]uint32{}, compliant: map[string]bool{}}
+	c := &violationChecker{
+		w:         w,
+		q:         q,
+		nodes:     map[string]*placer.Node{},
+		keys:      slices.Collect(maps.Keys(q.XReplicasOnDifferent)),
+		classOf:   map[[2]string]uint32{},
+		classes:   map[string]uint32{},
+		compliant: map[string]bool{},
+	}
 	for _, text := range slices.Concat(q.ReplicasOnSame, q.ReplicasOnDifferent) {
 		rule, err := placer.ParseRule("select_filter", text)
 		if err != nil {

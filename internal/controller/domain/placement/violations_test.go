@@ -23,21 +23,33 @@ func TestViolationChecker(t *testing.T) {
 		change func(*model.Tx)
 		want   []string
 	}{
-		"empty filter":                 {},
-		"in the pool":                  {filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL"}}},
-		"in another pool":              {filter: v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}}, want: []string{"n0: the pool is not in the list: ssd", "n1: the pool is not in the list: ssd"}},
-		"on a node that is not listed": {filter: v1.AutoSelectFilter{NodeNameList: []string{"n1", "n2"}}, want: []string{"n0: the node is not in the list: n1, n2"}},
+		"empty filter": {},
+		"in the pool":  {filter: v1.AutoSelectFilter{StoragePoolList: []string{"POOL"}}},
+		"in another pool": {
+			filter: v1.AutoSelectFilter{StoragePoolList: []string{"ssd"}},
+			want:   []string{"n0: the pool is not in the list: ssd", "n1: the pool is not in the list: ssd"},
+		},
+		"on a node that is not listed": {
+			filter: v1.AutoSelectFilter{NodeNameList: []string{"n1", "n2"}},
+			want:   []string{"n0: the node is not in the list: n1, n2"},
+		},
 		"in different racks": {filter: v1.AutoSelectFilter{ReplicasOnDifferent: []string{"Aux/rack"}},
 			change: func(tx *model.Tx) { rack(tx, "n0", "a"); rack(tx, "n1", "b") }},
-		"in one rack": {filter: v1.AutoSelectFilter{ReplicasOnDifferent: []string{"Aux/rack"}},
+		"in one rack": {
+			filter: v1.AutoSelectFilter{ReplicasOnDifferent: []string{"Aux/rack"}},
 			change: func(tx *model.Tx) { rack(tx, "n0", "a"); rack(tx, "n1", "a") },
-			want:   []string{"n0: 2 replicas on nodes with Aux/rack=a, at most 1 allowed", "n1: 2 replicas on nodes with Aux/rack=a, at most 1 allowed"}},
+			want: []string{"n0: 2 replicas on nodes with Aux/rack=a, at most 1 allowed",
+				"n1: 2 replicas on nodes with Aux/rack=a, at most 1 allowed"},
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			tx := replicated(2, time.Hour, "UpToDate", c.change)
 			d, _ := tx.Definitions.Get("data")
-			if got := ViolationChecker(tx.World, &model.Group{Name: "grp", Filter: c.filter})(d); !slices.Equal(got, c.want) {
+			if got := ViolationChecker(tx.World, &model.Group{
+				Name:   "grp",
+				Filter: c.filter,
+			})(d); !slices.Equal(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
@@ -61,7 +73,11 @@ func TestViolationCheckerCache(t *testing.T) {
 			tx.PutDefinition(&model.Definition{Name: name, Group: "grp"})
 			for k := range 4 {
 				variant := i >> (2 * k) & 3
-				r := &model.Resource{Definition: name, Node: fmt.Sprint("n", k), Volumes: []model.Volume{{Pool: []string{"", "pool", "san", "pool"}[variant]}}}
+				r := &model.Resource{
+					Definition: name,
+					Node:       fmt.Sprint("n", k),
+					Volumes:    []model.Volume{{Pool: []string{"", "pool", "san", "pool"}[variant]}},
+				}
 				if variant == 3 {
 					r.Diskless = model.Tiebreaker
 				}
@@ -71,8 +87,10 @@ func TestViolationCheckerCache(t *testing.T) {
 			}
 		}
 	})
-	for i, filter := range []v1.AutoSelectFilter{{}, {StoragePoolList: []string{"pool"}}, {NodeNameList: []string{"n0", "n1"}},
-		{ReplicasOnDifferent: []string{"Aux/rack"}}, {ReplicasOnSame: []string{"Aux/rack"}}, {ReplicasOnDifferent: []string{"Aux/rack=b"}}} {
+	for i, filter := range []v1.AutoSelectFilter{{}, {StoragePoolList: []string{"pool"}},
+		{NodeNameList: []string{"n0", "n1"}},
+		{ReplicasOnDifferent: []string{"Aux/rack"}}, {ReplicasOnSame: []string{"Aux/rack"}},
+		{ReplicasOnDifferent: []string{"Aux/rack=b"}}} {
 		g := &model.Group{Name: "grp", Filter: filter}
 		reused := ViolationChecker(tx.World, g)
 		for d := range tx.Definitions.All {

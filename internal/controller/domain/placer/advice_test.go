@@ -8,7 +8,10 @@ import (
 // Pools that are short of space for different reasons share one remedy, which is given once for all of their
 // nodes.
 func TestAdviceNamesEachRemedyOnce(t *testing.T) {
-	given := []*rejectionGroup{{code: CodeSpace, nodes: []string{"n1", "n2"}}, {code: CodeOffline, nodes: []string{"n3"}}, {code: CodeSpace, nodes: []string{"n2", "n4"}}}
+	given := []*rejectionGroup{{
+		code:  CodeSpace,
+		nodes: []string{"n1", "n2"},
+	}, {code: CodeOffline, nodes: []string{"n3"}}, {code: CodeSpace, nodes: []string{"n2", "n4"}}}
 	var tips []string
 	for _, g := range mergeByCode(given) {
 		tips = append(tips, g.tip())

@@ -45,7 +45,7 @@ func (w *solver) solveAll(cands []candidate, n int, budget *int, relaxed bool) c
 			out.exact = out.exact && (result == solved || result == impossible)
 			out.decided = out.decided && result != undecided
 		}
-		if pick == nil || out.found && sum <= out.sum+epsilon {
+		if pick == nil || (out.found && sum <= out.sum+epsilon) {
 			continue
 		}
 		out.found, out.sum, out.pick = true, sum, out.pick[:0]

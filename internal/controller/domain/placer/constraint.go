@@ -94,6 +94,7 @@ func undecidableError(q *Query, key, format string, args ...any) *apierror.Error
 	return apierror.New(v1.FailUndecidableAutoplacment,
 		"Replicas of resource %s cannot be placed on nodes with the same %s", q.Resource, key).
 		Because(format, args...).
-		Fix("Set the property to the same value on all nodes with a replica, specify the value as %s=VALUE, or remove the constraint.", key).
+		Fix("Set the property to the same value on all nodes with a replica, specify the value as %s=VALUE, "+
+			"or remove the constraint.", key).
 		Ref("RscDfn", q.Resource)
 }

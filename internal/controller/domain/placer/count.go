@@ -7,7 +7,7 @@ func (w *solver) isPermanent(r *Replica) bool {
 		return false
 	}
 	i := w.find(r.Node)
-	return i < 0 || !w.nodes[i].Evacuating && !w.nodes[i].Evicted
+	return i < 0 || (!w.nodes[i].Evacuating && !w.nodes[i].Evicted)
 }
 
 // isCounted reports whether a replica counts toward the place count.

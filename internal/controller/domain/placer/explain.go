@@ -80,7 +80,8 @@ func (r *Result) AlreadyDeployed() (rc v1.ApiCallRc, ok bool) {
 	rc.Message = fmt.Sprintf("The place count of resource %s is already reached: %d wanted, %d deployed",
 		r.Resource, r.Wanted, r.Deployed)
 	if r.Needed < 0 {
-		rc.Message = fmt.Sprintf("Resource %s has more replicas than wanted: %d wanted, %d deployed; %d would have to be deleted from nodes: %s",
+		rc.Message = fmt.Sprintf("Resource %s has more replicas than wanted: %d wanted, %d deployed; "+
+			"%d would have to be deleted from nodes: %s",
 			r.Resource, r.Wanted, r.Deployed, -r.Needed, nodes)
 		rc.Correction = "Delete the surplus replicas, or raise the place count."
 	}

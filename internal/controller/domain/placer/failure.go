@@ -42,7 +42,8 @@ func (w *solver) failure(r *Result, cands []candidate, decided bool) *apierror.E
 	}
 	f := apierror.New(code, "%s", text).Detail("%s", w.details(r, reasons))
 	if len(cands) > placeable {
-		f.Because("%s would be eligible, but the constraints allow %s %d together", plural(int64(len(cands)), "pool"), limit, placeable)
+		f.Because("%s would be eligible, but the constraints allow %s %d together",
+			plural(int64(len(cands)), "pool"), limit, placeable)
 	} else if len(reasons) > 0 {
 		// A user who lists nodes wants to know what is wrong with those nodes, not that the others were not
 		// listed.

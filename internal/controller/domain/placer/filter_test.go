@@ -57,17 +57,25 @@ func TestFilters(t *testing.T) {
 		}, CodeDifferent, "nodes with s=1 hold 2 replicas of at most 2"},
 		{"no value taken", func(x in) { x.q.ReplicasOnDifferent = []string{"t"}; *x.d = []Replica{replica("b")} },
 			CodeDifferent, "nodes with no property t hold 1 replica of at most 1"},
-		{"pool is not an autoplace target", func(x in) { x.p.NoAutoplace = true }, CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
-		{"pool is not an autoplace target on an explicit node", func(x in) { x.p.NoAutoplace, x.n.NoAutoplace, x.q.ExplicitNode = true, true, true },
+		{"pool is not an autoplace target", func(x in) {
+			x.p.NoAutoplace = true
+		}, CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
+		{"pool is not an autoplace target on an explicit node", func(x in) {
+			x.p.NoAutoplace, x.n.NoAutoplace, x.q.ExplicitNode = true, true, true
+		},
 			CodeAutoplaceTarget, "AutoplaceTarget is false for the storage pool"},
-		{"node is not an autoplace target", func(x in) { x.n.NoAutoplace = true }, CodeAutoplaceTarget, "AutoplaceTarget is false for the node or the controller"},
+		{"node is not an autoplace target", func(x in) {
+			x.n.NoAutoplace = true
+		}, CodeAutoplaceTarget, "AutoplaceTarget is false for the node or the controller"},
 		{"layer", func(x in) {
 			x.n.Layers = layers(v1.LayerTypeStorage)
 			x.n.UnsupportedReasons = map[string]string{"DRBD": "kernel module not loaded"}
 			x.q.LayerStack = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
 		}, CodeLayer, "the node does not support DRBD (kernel module not loaded)"},
 		{"provider", func(x in) { x.n.Providers = nil }, CodeProvider, "the node does not support LVM"},
-		{"has diskful", func(x in) { *x.d = []Replica{replica("a")} }, CodeDeployed, "the node already has a diskful replica"},
+		{"has diskful", func(x in) {
+			*x.d = []Replica{replica("a")}
+		}, CodeDeployed, "the node already has a diskful replica"},
 		{"still deleting", func(x in) { *x.d = []Replica{{Node: "A", Diskless: true, Deleting: true}} },
 			CodeDeployed, "a replica on the node is still being deleted"},
 		{"not with", func(x in) {
@@ -83,7 +91,9 @@ func TestFilters(t *testing.T) {
 			x.q.Resources = func(string) iter.Seq[string] { return slices.Values([]string{"x", "mydB-2", "mydb-1"}) }
 		}, CodeNotWith, "the node has resource mydb-1, which must not be on the same node"},
 		{"veto", func(x in) { x.q.Veto = map[string]string{"a": "needs zstd"} }, CodeVeto, "needs zstd"},
-		{"capacity unknown", func(x in) { x.p.CapacityKnown = false }, CodeNoCapacity, "the capacity of the pool is unknown"},
+		{"capacity unknown", func(x in) {
+			x.p.CapacityKnown = false
+		}, CodeNoCapacity, "the capacity of the pool is unknown"},
 		{"space", func(x in) { x.p.FreeKiB = 3*gib + gib/4 }, CodeSpace,
 			"needs 10 GiB, 3.25 GiB usable: free 3.25 GiB"},
 		{"space pending", func(x in) { x.p.FreeKiB, x.p.PendingKiB = 12*gib, 3*gib }, CodeSpace,
@@ -92,12 +102,22 @@ func TestFilters(t *testing.T) {
 			"needs 10 GiB, 3 GiB usable: free 3 GiB × ratio 1.0"},
 		{"thin by total", func(x in) { *x.p = *thinPool("a", "p", 60, 100); x.p.ReservedKiB = 95 * gib }, CodeSpace,
 			"needs 10 GiB, 5 GiB usable: total 100 GiB × ratio 1.0 − committed 95 GiB"},
-		{"thin low", func(x in) { *x.p = *thinPool("a", "p", 15, 200); x.p.MinThinFree = DefaultMinThinFree() }, CodeThinFree,
+		{"thin low", func(x in) {
+			*x.p = *thinPool("a", "p", 15, 200)
+			x.p.MinThinFree = DefaultMinThinFree()
+		}, CodeThinFree,
 			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace requires 20 GiB (10% of 200 GiB)"},
-		{"thin low size", func(x in) { *x.p = *thinPool("a", "p", 15, 200); x.p.MinThinFree = MinThinFree{KiB: 16 * gib} }, CodeThinFree,
+		{"thin low size", func(x in) {
+			*x.p = *thinPool("a", "p", 15, 200)
+			x.p.MinThinFree = MinThinFree{KiB: 16 * gib}
+		}, CodeThinFree,
 			"thin pool has 15 GiB free, Autoplacer/MinThinFreeSpace requires 16 GiB"},
-		{"pool list", func(x in) { x.q.StoragePools = []string{"ssd"} }, CodePoolNotListed, "the pool is not in the list: ssd"},
-		{"providers", func(x in) { x.q.Providers = []v1.ProviderKind{v1.ProviderKindZfs} }, CodeKindNotListed, "kind LVM is not in the list of providers"},
+		{"pool list", func(x in) {
+			x.q.StoragePools = []string{"ssd"}
+		}, CodePoolNotListed, "the pool is not in the list: ssd"},
+		{"providers", func(x in) {
+			x.q.Providers = []v1.ProviderKind{v1.ProviderKindZfs}
+		}, CodeKindNotListed, "kind LVM is not in the list of providers"},
 		{"shared space", func(x in) {
 			x.p.SharedSpace = "san"
 			r := replica("b")
@@ -166,12 +186,16 @@ func TestFiltersAdmit(t *testing.T) {
 			p.CapacityKnown, q.VolumeSizesKiB = false, nil
 		}},
 		{"min IO size 0 means 512", func(_ *Node, _ *Pool, q *Query, _ *[]Replica) { q.MinIOSizeBytes = 512 }},
-		{"smaller blocks than the resource has", func(_ *Node, p *Pool, q *Query, _ *[]Replica) { q.MinIOSizeBytes, p.MinIOSizeBytes = 4096, 512 }},
+		{"smaller blocks than the resource has", func(_ *Node, p *Pool, q *Query, _ *[]Replica) {
+			q.MinIOSizeBytes, p.MinIOSizeBytes = 4096, 512
+		}},
 		{"NVMe target needs no DRBD", func(n *Node, _ *Pool, q *Query, _ *[]Replica) {
 			n.Layers = layers(v1.LayerTypeNvme, v1.LayerTypeStorage)
 			q.LayerStack = []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeNvme, v1.LayerTypeStorage}
 		}},
-		{"explicit node that is not an autoplace target", func(n *Node, _ *Pool, q *Query, _ *[]Replica) { n.NoAutoplace, q.ExplicitNode = true, true }},
+		{"explicit node that is not an autoplace target", func(n *Node, _ *Pool, q *Query, _ *[]Replica) {
+			n.NoAutoplace, q.ExplicitNode = true, true
+		}},
 		{"an evacuating replica does not block its zone", func(_ *Node, _ *Pool, q *Query, d *[]Replica) {
 			q.ReplicasOnDifferent = []string{"s"}
 			*d = []Replica{replica("gone")}
@@ -194,7 +218,15 @@ func TestFiltersAdmit(t *testing.T) {
 
 func TestUsableKiB(t *testing.T) {
 	thin := func(free, total, reserved int64, rf, rt float64) Pool {
-		return Pool{Thin: true, CapacityKnown: true, FreeKiB: free, TotalKiB: total, ReservedKiB: reserved, RatioFree: rf, RatioTotal: rt}
+		return Pool{
+			Thin:          true,
+			CapacityKnown: true,
+			FreeKiB:       free,
+			TotalKiB:      total,
+			ReservedKiB:   reserved,
+			RatioFree:     rf,
+			RatioTotal:    rt,
+		}
 	}
 	tests := []struct {
 		name string
@@ -230,7 +262,8 @@ func TestRuleErrors(t *testing.T) {
 		{XReplicasOnDifferent: map[string]int{"s": 0}}, {XReplicasOnDifferent: map[string]int{"": 1}},
 	} {
 		_, err := Place(nodes, pools, nil, q)
-		if f := mustFail(t, err, v1.FailInvalidRequest); f.Correction == "" || !strings.Contains(f.Message, "replicas_on") {
+		if f := mustFail(t, err, v1.FailInvalidRequest); f.Correction == "" ||
+			!strings.Contains(f.Message, "replicas_on") {
 			t.Errorf("error is missing the field name or a correction: %+v", f)
 		}
 	}

@@ -100,7 +100,10 @@ func TestHardPlacements(t *testing.T) {
 func TestHardPlacementsAreDecided(t *testing.T) {
 	all := hardInstances()
 	for name, possible := range map[string]bool{
-		"one key, one value too few": false, "two keys": true, "two keys, one value too few": false, "filling values": true,
+		"one key, one value too few":  false,
+		"two keys":                    true,
+		"two keys, one value too few": false,
+		"filling values":              true,
 	} {
 		in := all[name]
 		r, err := Place(in.nodes, in.pools, nil, in.q)

@@ -101,7 +101,8 @@ func TestSizesUsePhysicalSpace(t *testing.T) {
 		t.Errorf("%+v %v", all, err)
 	}
 	full := []*Pool{pool("a", "p", 0), pool("b", "p", 0)}
-	if s, err = MaxVolumeSize(nodes, full, nil, Query{PlaceCount: 2}); err == nil || s.AvailableKiB != 0 || s.CapacityKiB != 1000*gib {
+	if s, err = MaxVolumeSize(nodes, full, nil, Query{PlaceCount: 2}); err == nil || s.AvailableKiB != 0 ||
+		s.CapacityKiB != 1000*gib {
 		t.Errorf("full pools: %+v %v", s, err)
 	}
 }
@@ -177,11 +178,16 @@ func TestExplain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = `{"resource":"r","class":"diskful","wanted":1,"deployed":0,"needed":1,"found":1,"exact":true,"score_sum":1,"rows":[` +
-		`{"node_name":"b","storage_pool":"p","provider_kind":"LVM","decision":"chosen","code":"chosen","score":1,"usable_kib":94371840,"reason":"chosen"},` +
-		`{"node_name":"c","storage_pool":"p","provider_kind":"LVM","decision":"eligible","code":"lower_score","score":0.8888888888888888,"usable_kib":83886080,"reason":"eligible, but other pools score higher"},` +
-		`{"node_name":"a","storage_pool":"p","provider_kind":"LVM","decision":"rejected","code":"offline","usable_kib":104857600,"reason":"the node is offline"},` +
-		`{"node_name":"b","storage_pool":"none","provider_kind":"DISKLESS","decision":"rejected","code":"wrong_class","reason":"not a pool for diskful replicas"}]}`
+	const want = `{"resource":"r","class":"diskful","wanted":1,"deployed":0,"needed":1,"found":1,"exact":true,` +
+		`"score_sum":1,"rows":[` +
+		`{"node_name":"b","storage_pool":"p","provider_kind":"LVM","decision":"chosen","code":"chosen","score":1,` +
+		`"usable_kib":94371840,"reason":"chosen"},` +
+		`{"node_name":"c","storage_pool":"p","provider_kind":"LVM","decision":"eligible","code":"lower_score",` +
+		`"score":0.8888888888888888,"usable_kib":83886080,"reason":"eligible, but other pools score higher"},` +
+		`{"node_name":"a","storage_pool":"p","provider_kind":"LVM","decision":"rejected","code":"offline",` +
+		`"usable_kib":104857600,"reason":"the node is offline"},` +
+		`{"node_name":"b","storage_pool":"none","provider_kind":"DISKLESS","decision":"rejected",` +
+		`"code":"wrong_class","reason":"not a pool for diskful replicas"}]}`
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Error(diff)
 	}

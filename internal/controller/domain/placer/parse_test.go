@@ -71,7 +71,7 @@ func FuzzParseRule(f *testing.F) {
 			mustFail(t, err, v1.FailInvalidRequest)
 			return
 		}
-		if r.Key == "" || !r.HasValue && r.Value != "" {
+		if r.Key == "" || (!r.HasValue && r.Value != "") {
 			t.Fatalf("%q parsed as %+v", s, r)
 		}
 		reparsed, err := ParseRule("replicas_on_same", r.String())

@@ -78,7 +78,13 @@ func (w *solver) evaluateAll(pools []*Pool, r *Result) []candidate {
 			continue
 		}
 		v.State = Eligible
-		c := candidate{index: int32(i), node: node, shared: -1, families: capability.AllFamilies(), traits: w.state[node].traits}
+		c := candidate{
+			index:    int32(i),
+			node:     node,
+			shared:   -1,
+			families: capability.AllFamilies(),
+			traits:   w.state[node].traits,
+		}
 		if !p.Diskless {
 			c.families = w.familiesOf(p) & w.families
 			if w.q.MinIOSizeBytes == 0 {

@@ -84,10 +84,12 @@ func TestPlace(t *testing.T) {
 			setSites(n, "x", "y", "z", "x", "y", "z")
 			*d, q.XReplicasOnDifferent = []Replica{replica("c"), replica("a")}, map[string]int{"site": 2}
 		}, "d/p"},
-		{"deployed replicas leave more values half full than allowed", 4, func(n []*Node, _ *[]*Pool, d *[]Replica, q *Query) {
-			setSites(n, "x", "y", "z", "w", "y", "v")
-			*d, q.XReplicasOnDifferent = []Replica{replica("a"), replica("b"), replica("c")}, map[string]int{"site": 2}
-		}, "e/p"},
+		{"deployed replicas leave more values half full than allowed", 4,
+			func(n []*Node, _ *[]*Pool, d *[]Replica, q *Query) {
+				setSites(n, "x", "y", "z", "w", "y", "v")
+				*d, q.XReplicasOnDifferent = []Replica{replica("a"), replica("b"), replica("c")},
+					map[string]int{"site": 2}
+			}, "e/p"},
 		{"shared space once", 2, func(_ []*Node, p *[]*Pool, _ *[]Replica, _ *Query) {
 			(*p)[0].SharedSpace, (*p)[1].SharedSpace = "san", "san"
 		}, "a/p c/p"},
@@ -203,7 +205,10 @@ func TestPlaceDiskless(t *testing.T) {
 func TestAlreadyDeployed(t *testing.T) {
 	nodes, pools := cluster(4)
 	deployed := []Replica{replica("b"), replica("a"), replica("c")}
-	for count, wantText := range map[int]string{3: "already reached", 2: "1 would have to be deleted from nodes: a, b, c"} {
+	for count, wantText := range map[int]string{
+		3: "already reached",
+		2: "1 would have to be deleted from nodes: a, b, c",
+	} {
 		r := mustPlace(t, nodes, pools, deployed, Query{Resource: "r", PlaceCount: count})
 		rc, ok := r.AlreadyDeployed()
 		if !ok || rc.RetCode != v1.WarnResourceAlreadyDeployed || !strings.Contains(rc.Message, wantText) {
@@ -245,10 +250,17 @@ func TestFailureExplains(t *testing.T) {
 	nodes[2].Online, nodes[2].OfflineReason = false, "connection refused"
 	pools[3].FreeKiB = 3*gib + gib/4
 	pools = append(pools, disklessPool("a"))
-	_, err := Place(nodes, pools, []Replica{replica("e")}, Query{Resource: "r", PlaceCount: 4, VolumeSizesKiB: []int64{10 * gib}})
+	_, err := Place(nodes, pools, []Replica{replica("e")}, Query{
+		Resource:       "r",
+		PlaceCount:     4,
+		VolumeSizesKiB: []int64{10 * gib},
+	})
 	f := mustFail(t, err, v1.FailNotEnoughNodes)
 	for _, c := range []struct{ in, want string }{
-		{f.Message, "Not enough available nodes: 4 diskful replicas wanted for resource r, 1 deployed, 3 more needed, 1 could be placed"},
+		{
+			f.Message, "Not enough available nodes: 4 diskful replicas wanted for resource r, 1 deployed, " +
+				"3 more needed, 1 could be placed",
+		},
 		{f.Cause, "the node is offline (connection refused): b, c"},
 		{f.Correction, "Bring the satellite on b, c online"},
 		{f.Correction, "lower the place count to 2"},

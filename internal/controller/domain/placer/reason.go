@@ -40,7 +40,8 @@ func (y *cause) text(p *Pool) string {
 	case CodeSpace:
 		return "needs " + sizeText(y.want) + ", " + usableText(p)
 	case CodeThinFree:
-		return fmt.Sprintf("thin pool has %s free, %s requires %s", sizeText(y.have), KeyMinThinFree, minText(p, y.want))
+		return fmt.Sprintf("thin pool has %s free, %s requires %s",
+			sizeText(y.have), KeyMinThinFree, minText(p, y.want))
 	case CodePoolNotListed:
 		return "the pool is not in the list: " + y.subject
 	case CodeKindNotListed:

@@ -89,7 +89,7 @@ func (s *search) walk(from int, sum float64) {
 			continue
 		}
 		rest, ok := s.bound(j, need)
-		if !ok || s.found && sum+rest <= s.floor+epsilon {
+		if !ok || (s.found && sum+rest <= s.floor+epsilon) {
 			return
 		}
 		s.take(c, 1)
@@ -103,7 +103,7 @@ func (s *search) walk(from int, sum float64) {
 }
 
 func (s *search) fits(c *candidate) bool {
-	if s.nodes[c.node] || c.shared >= 0 && s.shared[c.shared] {
+	if s.nodes[c.node] || (c.shared >= 0 && s.shared[c.shared]) {
 		return false
 	}
 	for k, v := range c.values {

@@ -136,7 +136,11 @@ func MaxVolumeSizes(nodes []*Node, pools []*Pool, deployed []Replica, q Query) (
 			return nil, err
 		}
 		if len(s.Next) > 0 {
-			out = append(out, NamedSizes{Pool: s.Next[0].Name, Sizes: s, OversubscribedKiB: oversubscribedKiB(byName[name], s.Next)})
+			out = append(out, NamedSizes{
+				Pool:              s.Next[0].Name,
+				Sizes:             s,
+				OversubscribedKiB: oversubscribedKiB(byName[name], s.Next),
+			})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b NamedSizes) int {

@@ -54,7 +54,14 @@ type diffKey struct {
 }
 
 func newSolver(nodes []*Node, q *Query) *solver {
-	w := &solver{q: q, nodes: nodes, state: make([]nodeState, len(nodes)), families: capability.AllFamilies(), lastAt: -1, requiredKiB: q.requiredKiB()}
+	w := &solver{
+		q:           q,
+		nodes:       nodes,
+		state:       make([]nodeState, len(nodes)),
+		families:    capability.AllFamilies(),
+		lastAt:      -1,
+		requiredKiB: q.requiredKiB(),
+	}
 	if len(q.NodeNames) > 0 {
 		w.listed = make(map[string]bool, len(q.NodeNames))
 		for _, n := range q.NodeNames {
@@ -124,7 +131,7 @@ func (w *solver) addDeployed(r *Replica) {
 	if known {
 		w.state[i].replica = r
 	}
-	if !r.Diskless && !r.Deleting || r.Leaving {
+	if (!r.Diskless && !r.Deleting) || r.Leaving {
 		mixes := w.q.AllowMixing && known && w.nodes[i].SupportsMixing
 		w.families &= capability.FamiliesOf(r.Kind, mixes)
 		for _, k := range r.OtherKinds {

@@ -69,7 +69,8 @@ func bytesPer(unit string) float64 {
 
 func badMinThinFree(text string) *apierror.Error {
 	return apierror.New(v1.FailInvalidProp, "%s: %q is neither a percentage nor a size", KeyMinThinFree, text).
-		Fix("Specify a percentage up to 100%% such as 10%%, or a size such as 50GiB. A number without a unit is in KiB.")
+		Fix("Specify a percentage up to 100%% such as 10%%, or a size such as 50GiB. " +
+			"A number without a unit is in KiB.")
 }
 
 // floorKiB returns the minimum free space for a pool of the given size.

@@ -46,10 +46,13 @@ func checkGroup(tx *model.Tx, g *model.Group) error {
 	}
 	before, after := usageOf(tx.Base(), g.Name), usageOf(tx.World, g.Name)
 	if hasVolumeLimit && after.volumes > before.volumes && after.volumes > volumes {
-		return quotaError(g, prop.KeyQuotaVolumes, fmt.Sprintf("it may have at most %d volumes, but would have %d", volumes, after.volumes))
+		return quotaError(g, prop.KeyQuotaVolumes, fmt.Sprintf("it may have at most %d volumes, but would have %d",
+			volumes, after.volumes))
 	}
 	if hasSizeLimit && after.kib > before.kib && after.kib > gib*kibPerGiB {
-		return quotaError(g, prop.KeyQuotaSize, fmt.Sprintf("its volumes may total at most %d GiB, but would total %.1f GiB", gib, float64(after.kib)/kibPerGiB))
+		return quotaError(g, prop.KeyQuotaSize,
+			fmt.Sprintf("its volumes may total at most %d GiB, but would total %.1f GiB",
+				gib, float64(after.kib)/kibPerGiB))
 	}
 	return nil
 }
@@ -76,6 +79,8 @@ func usageOf(w *model.World, group string) (u usage) {
 }
 
 func quotaError(g *model.Group, key, cause string) error {
-	return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).Because("%s", cause).
-		Fix("Delete volumes that are not needed, or ask an administrator to increase the property %s of the resource group.", key).Ref("RscGrp", g.Name)
+	return apierror.New(v1.FailNotEnoughFreeSpace, "The quota of resource group '%s' does not allow this.", g.Name).
+		Because("%s", cause).
+		Fix("Delete volumes that are not needed, or ask an administrator to increase the property %s of the "+
+			"resource group.", key).Ref("RscGrp", g.Name)
 }

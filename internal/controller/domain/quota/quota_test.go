@@ -21,14 +21,29 @@ func TestQuota(t *testing.T) {
 		before, after []model.VolumeDefinition
 		rejected      bool
 	}{
-		"up to the size":                             {size: "10", before: volumes(4), after: volumes(4, 6)},
-		"beyond the size":                            {size: "10", before: volumes(4), after: volumes(4, 7), rejected: true},
-		"grown beyond the size":                      {size: "10", before: volumes(4), after: volumes(11), rejected: true},
-		"shrunk, but still beyond the size":          {size: "10", before: volumes(20), after: volumes(15)},
-		"up to the number":                           {volumes: "2", before: volumes(1), after: volumes(1, 1)},
-		"beyond the number":                          {volumes: "2", before: volumes(1, 1), after: volumes(1, 1, 1), rejected: true},
-		"quota of zero volumes":                      {volumes: "0", after: volumes(1), rejected: true},
-		"no quota":                                   {after: volumes(1 << 30)},
+		"up to the size": {size: "10", before: volumes(4), after: volumes(4, 6)},
+		"beyond the size": {
+			size:     "10",
+			before:   volumes(4),
+			after:    volumes(4, 7),
+			rejected: true,
+		},
+		"grown beyond the size": {
+			size:     "10",
+			before:   volumes(4),
+			after:    volumes(11),
+			rejected: true,
+		},
+		"shrunk, but still beyond the size": {size: "10", before: volumes(20), after: volumes(15)},
+		"up to the number":                  {volumes: "2", before: volumes(1), after: volumes(1, 1)},
+		"beyond the number": {
+			volumes:  "2",
+			before:   volumes(1, 1),
+			after:    volumes(1, 1, 1),
+			rejected: true,
+		},
+		"quota of zero volumes": {volumes: "0", after: volumes(1), rejected: true},
+		"no quota":              {after: volumes(1 << 30)},
 		"unrelated change while beyond the quota":    {size: "1", before: volumes(4), after: volumes(4)},
 		"fewer volumes, but still beyond the number": {volumes: "1", before: volumes(1, 1, 1), after: volumes(1, 1)},
 	}

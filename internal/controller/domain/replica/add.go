@@ -45,7 +45,8 @@ type Spec struct {
 func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 	d, ok := tx.Definitions.Get(in.Definition)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(in.Definition), "RscDfn", in.Definition)
+		return nil, apicall.NotFound(v1.FailNotFoundResourceDefinition, describe.DefinitionName(in.Definition),
+			"RscDfn", in.Definition)
 	}
 	n, ok := tx.Nodes.Get(in.Node)
 	if !ok {
@@ -57,7 +58,8 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 	if old, ok := tx.Resources.Get(d.Name, n.Name); ok {
 		return addExisting(tx, d, n, old)
 	}
-	if err := CheckLayers(tx.World, n.Name, layersetup.LocalLayers(in.Stack, in.Diskless)); err != nil && !in.ServiceProvidesLayers {
+	if err := CheckLayers(tx.World, n.Name, layersetup.LocalLayers(in.Stack, in.Diskless)); err != nil &&
+		!in.ServiceProvidesLayers {
 		return nil, err
 	}
 	r := &model.Resource{Definition: d.Name, Node: n.Name, UUID: tx.NewUUID(), Props: in.Props, Stack: in.Stack,
@@ -86,11 +88,16 @@ func Add(tx *model.Tx, in Spec) ([]v1.ApiCallRc, error) {
 	}
 	tx.PutResource(r)
 	warnUnreplicated(tx, r)
-	out := []v1.ApiCallRc{apicall.Created(describe.ResourceName(d.Name, n.Name), r.UUID, "RscDfn", d.Name, "Node", n.Name)}
+	out := []v1.ApiCallRc{
+		apicall.Created(describe.ResourceName(d.Name, n.Name), r.UUID, "RscDfn", d.Name, "Node", n.Name),
+	}
 	out = append(out, layersetup.Warnings(r)...)
 	if len(d.Volumes) == 0 {
-		out = append(out, v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "Resource definition '" + d.Name + "' has no volume definitions yet.",
-			Correction: "Create one with 'volume-definition create'."})
+		out = append(out, v1.ApiCallRc{
+			RetCode:    v1.WarnNotFound,
+			Message:    "Resource definition '" + d.Name + "' has no volume definitions yet.",
+			Correction: "Create one with 'volume-definition create'.",
+		})
 	}
 	return out, nil
 }
@@ -99,12 +106,14 @@ func checkNode(n *model.Node, d *model.Definition) error {
 	switch {
 	case d.Deleting != nil:
 		return apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
-			Because("its deletion has started and cannot be canceled").Fix("Use another resource definition.").Ref("RscDfn", d.Name)
+			Because("its deletion has started and cannot be canceled").
+			Fix("Use another resource definition.").Ref("RscDfn", d.Name)
 	case !n.Type.HasSatellite():
 		return apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot host resources.", n.Name).
 			Because("its type is %s", n.Type).Fix("Choose a satellite or combined node.").Ref("Node", n.Name)
 	case n.Evacuating:
-		return apierror.New(v1.FailEvacuating, "Node '%s' is being evacuated and does not accept new resources.", n.Name).
+		return apierror.New(v1.FailEvacuating, "Node '%s' is being evacuated and does not accept new resources.",
+			n.Name).
 			Because("it was marked with 'node evacuate'").
 			Fix("Choose another node, or run 'node restore %s'.", n.Name).Ref("Node", n.Name)
 	case n.Evicted:
@@ -126,14 +135,22 @@ func addExisting(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Re
 	description := describe.ResourceName(old.Definition, old.Node)
 	refs := map[string]string{"RscDfn": old.Definition, "Node": old.Node, "UUID": old.UUID}
 	if old.Deleting == nil {
-		return []v1.ApiCallRc{{RetCode: v1.InfoResourceAlreadyExists, Message: "The " + description + " already exists.", ObjRefs: refs}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.InfoResourceAlreadyExists,
+			Message: "The " + description + " already exists.",
+			ObjRefs: refs,
+		}}, nil
 	}
 	next, err := withDeletionCanceled(tx, d, n, old)
 	if err != nil {
 		return nil, err
 	}
 	tx.PutResource(next)
-	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "The deletion of " + description + " was canceled.", ObjRefs: refs}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Created,
+		Message: "The deletion of " + description + " was canceled.",
+		ObjRefs: refs,
+	}}, nil
 }
 
 // CancelDeletion returns a copy of the replica with its deletion canceled. The caller must store it. On a
@@ -160,7 +177,9 @@ func isLastDiskful(w *model.World, r *model.Resource) bool {
 	return r.Diskless == model.Diskful
 }
 
-func withDeletionCanceled(tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource) (*model.Resource, error) {
+func withDeletionCanceled(
+	tx *model.Tx, d *model.Definition, n *model.Node, old *model.Resource,
+) (*model.Resource, error) {
 	next := *old
 	next.Deleting = nil
 	// The satellite may already have destroyed the volumes, so allow it to create them again.
@@ -210,13 +229,17 @@ func CheckLayers(w *model.World, node string, stack []v1.LayerType) error {
 			reason = "the satellite does not recognize the layer"
 		}
 		return apierror.New(v1.FailSatelliteDoesNotSupportLayer, "Node '%s' does not support layer %s.", node, l).
-			Because("%s", reason).Fix("Install the missing software and reconnect the node, or choose another layer list, such as --layer-list storage.").
+			Because("%s", reason).
+			Fix("Install the missing software and reconnect the node, or choose another layer list, "+
+				"such as --layer-list storage.").
 			Ref("Node", node)
 	}
 	return nil
 }
 
-func choosePool(w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in Spec) (*model.Pool, error) {
+func choosePool(
+	w *model.World, d *model.Definition, vd model.VolumeDefinition, n *model.Node, in Spec,
+) (*model.Pool, error) {
 	name := in.Pool
 	if in.Diskless != model.Diskful {
 		if name == "" {
@@ -227,17 +250,21 @@ func choosePool(w *model.World, d *model.Definition, vd model.VolumeDefinition, 
 	}
 	p, ok := w.Pools.Get(n.Name, name)
 	if !ok {
-		f := apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(n.Name, name), "Node", n.Name, "StorPoolDfn", name)
+		f := apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(n.Name, name), "Node", n.Name,
+			"StorPoolDfn", name)
 		if name == model.DefaultPool {
 			f.Code = v1.FailNotFoundDefaultStoragePool
 			f.Because("no storage pool was specified, and node '%s' has no suitable pool", n.Name).
-				Fix("Create a pool with 'storage-pool create', or choose another node. 'storage-pool list -n %s' lists the existing pools.", n.Name)
+				Fix("Create a pool with 'storage-pool create', or choose another node. "+
+					"'storage-pool list -n %s' lists the existing pools.", n.Name)
 		}
 		return nil, f
 	}
 	if p.Diskless() != (in.Diskless != model.Diskful) {
-		return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' cannot be used for this replica.", p.Name, n.Name).
-			Because("it is of kind %s", p.Kind).Fix("Choose a pool with storage for a diskful replica, or a DISKLESS pool for a diskless replica.")
+		return nil, apierror.New(v1.FailInvalidStoragePoolName,
+			"Storage pool '%s' on node '%s' cannot be used for this replica.", p.Name, n.Name).
+			Because("it is of kind %s", p.Kind).
+			Fix("Choose a pool with storage for a diskful replica, or a DISKLESS pool for a diskless replica.")
 	}
 	return p, nil
 }
@@ -269,7 +296,9 @@ func Stack(w *model.World, d *model.Definition, requested []v1.LayerType) []v1.L
 		}
 		return out
 	}
-	return name.ChooseStack(nil, nil, nil, slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Encrypted }))
+	return name.ChooseStack(nil, nil, nil, slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool {
+		return v.Encrypted
+	}))
 }
 
 // PoolFor returns the pool in which a volume of a new replica would be created.

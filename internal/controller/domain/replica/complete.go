@@ -49,7 +49,9 @@ func complete(tx *model.Tx, d *model.Definition, r *model.Resource, in drbdalloc
 //  3. Cache layers get their devices. A file system is created only where step 2 initialized the metadata as
 //     valid.
 //  4. The volume gets its key. The key is random, so it is generated only after all checks have passed.
-func CompleteVolume(tx *model.Tx, d *model.Definition, r *model.Resource, number int, addedNodes ...string) (*model.Definition, error) {
+func CompleteVolume(
+	tx *model.Tx, d *model.Definition, r *model.Resource, number int, addedNodes ...string,
+) (*model.Definition, error) {
 	vd, defined := d.Volume(number)
 	v := volumeOf(r, number)
 	if !defined || v == nil {

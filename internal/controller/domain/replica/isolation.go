@@ -22,7 +22,8 @@ func Isolations(w *model.World, r *model.Resource) []Isolation {
 		return nil
 	}
 	var out []Isolation
-	for _, reason := range []model.IsolationReason{model.IsolationNewReplica, model.IsolationOldData, model.IsolationLostDisk, model.IsolationNewDisk} {
+	for _, reason := range []model.IsolationReason{model.IsolationNewReplica, model.IsolationOldData,
+		model.IsolationLostDisk, model.IsolationNewDisk} {
 		if nodes := r.DRBD.Membership.IsolatedFrom(reason); len(nodes) > 0 {
 			isolation := Isolation{Nodes: nodes, Reason: membership.Reason(reason)}
 			isolation.Cause, isolation.Fix = isolation.Reason.Explain(failedDiskNodes(w, r))

@@ -52,7 +52,8 @@ func mayHaveStaleConfig(w *model.World, r *model.Resource) bool {
 // isIsolatedByAll reports whether all participating replicas are isolated from the offline replica.
 func isIsolatedByAll(w *model.World, rs []*model.Resource, offline *model.Resource) bool {
 	return !slices.ContainsFunc(rs, func(r *model.Resource) bool {
-		return r != offline && IsParticipating(w, r) && !slices.Contains(r.DRBD.Membership.IsolatedFrom(model.IsolationNewReplica), offline.Node)
+		return r != offline && IsParticipating(w, r) &&
+			!slices.Contains(r.DRBD.Membership.IsolatedFrom(model.IsolationNewReplica), offline.Node)
 	})
 }
 
@@ -76,7 +77,7 @@ func IsUnreachable(w *model.World, r *model.Resource) bool {
 			return false
 		}
 		_, reported := w.ResourceStatus.Get(o.Definition, o.Node)
-		return !reported && !membership.IsJoining(o) || IsConnected(w, o.Definition, o.Node, r.Node)
+		return (!reported && !membership.IsJoining(o)) || IsConnected(w, o.Definition, o.Node, r.Node)
 	})
 }
 
@@ -139,12 +140,15 @@ func HasQuorum(w *model.World, r *model.Resource) bool {
 
 // IsAttached reports whether DRBD has attached the disk of a volume, regardless of the state of its data.
 func IsAttached(v model.VolumeStatus) bool {
-	return slices.Contains([]string{drbd.DiskInconsistent, drbd.DiskOutdated, drbd.DiskConsistent, drbd.DiskUpToDate}, v.DiskState)
+	return slices.Contains([]string{drbd.DiskInconsistent, drbd.DiskOutdated, drbd.DiskConsistent, drbd.DiskUpToDate},
+		v.DiskState)
 }
 
 // unannouncedOnlineNodes returns the online nodes to which the new empty disk of r cannot be announced yet.
 func unannouncedOnlineNodes(w *model.World, r *model.Resource) []string {
-	return slices.DeleteFunc(slices.Clone(r.DRBD.Membership.Unannounced), func(node string) bool { return !w.Online(node) })
+	return slices.DeleteFunc(slices.Clone(r.DRBD.Membership.Unannounced), func(node string) bool {
+		return !w.Online(node)
+	})
 }
 
 // StartsEmpty reports whether a joining replica or a new disk starts without any data.

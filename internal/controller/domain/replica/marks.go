@@ -45,7 +45,13 @@ func MarkedPairs(w *model.World, definition string, online func(*model.World, st
 					continue
 				}
 				if peer, known := w.Resources.Get(definition, l.Peer); known {
-					out = mergeMarked(out, MarkedPair{A: r, B: peer, Volume: v.Number, KiB: v.OutOfSyncKiB, Marks: v.Marks})
+					out = mergeMarked(out, MarkedPair{
+						A:      r,
+						B:      peer,
+						Volume: v.Number,
+						KiB:    v.OutOfSyncKiB,
+						Marks:  v.Marks,
+					})
 				}
 			}
 		}

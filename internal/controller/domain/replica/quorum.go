@@ -22,7 +22,8 @@ func Members(w *model.World, definition string) []drbd.Member {
 			m.RemovingDisk = r.FormerDisk
 		}
 		if IsDeletionBlocked(w, r) {
-			m.DeletionDeferred, m.RemovingDisk = true, m.RemovingDisk || m.Diskless && !membership.IsDeletionDeferred(r)
+			m.DeletionDeferred, m.RemovingDisk = true, m.RemovingDisk ||
+				(m.Diskless && !membership.IsDeletionDeferred(r))
 		}
 		if st, ok := w.NodeStatus.Get(r.Node); ok && st.Host != nil {
 			m.Kernel = drbd.ToolsOf(st.Host.Versions).Kernel

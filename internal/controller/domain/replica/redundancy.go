@@ -60,7 +60,8 @@ func UnreplicatedSnapshot(s *model.SnapshotDefinition) []string {
 // NodeRequired returns the error for an operation that must read one of several unreplicated disks when the
 // request does not select one. option is the command-line option that selects the node.
 func NodeRequired(definition string, nodes []string, option string) *apierror.Error {
-	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node must be specified.", definition).
+	return apierror.New(v1.FailInvalidRequest, "Resource '%s' is not replicated, so a node must be specified.",
+		definition).
 		Because("its layer list has no DRBD: %s each have different data", describe.NodeNames(nodes)).
 		Fix("Specify the node that has the data with %s.", option).Ref("RscDfn", definition)
 }

@@ -46,7 +46,9 @@ func IsReplicated(d *model.Definition) bool { return replicates(d.Stack) }
 func Replicas(w *model.World, definition string) []*model.Resource {
 	var buf [8]*model.Resource
 	all := w.Resources.AppendUnder(buf[:0], definition)
-	return append([]*model.Resource(nil), slices.DeleteFunc(all, func(r *model.Resource) bool { return !model.HasLayer(r.Stack, v1.LayerTypeDrbd) })...)
+	return append([]*model.Resource(nil), slices.DeleteFunc(all, func(r *model.Resource) bool {
+		return !model.HasLayer(r.Stack, v1.LayerTypeDrbd)
+	})...)
 }
 
 // IsRemovingDisk reports whether the disk of r is being removed or its removal has been requested.
@@ -105,7 +107,7 @@ func NetKiB(w *model.World, definition string, number int) int64 {
 		st, _ := w.ResourceStatus.Get(definition, r.Node)
 		vs, _ := st.Volume(number)
 		kib := LayerKiB(vs, v1.LayerTypeDrbd)
-		if kib == 0 || out != 0 && kib != out {
+		if kib == 0 || (out != 0 && kib != out) {
 			return 0
 		}
 		out = kib
@@ -221,7 +223,9 @@ func isAllInconsistent(w *model.World, definition, node string) bool {
 	st, ok := w.ResourceStatus.Get(definition, node)
 	reported := ok && len(st.Volumes) > 0 && w.Online(node)
 	return reported &&
-		!slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskInconsistent })
+		!slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+			return v.DiskState != drbd.DiskInconsistent
+		})
 }
 
 // IsDisconnected reports whether a node is known to be disconnected from a peer. For an offline node the last
@@ -232,7 +236,8 @@ func IsDisconnected(w *model.World, definition, node, peer string) bool {
 		return false
 	}
 	if !w.Online(node) {
-		return !reportsConnected(st, peer) && st.DRBD.Role != "" && !slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
+		return !reportsConnected(st, peer) && st.DRBD.Role != "" &&
+			!slices.ContainsFunc(st.Volumes, isVolumeWithoutQuorum)
 	}
 	return slices.ContainsFunc(st.DRBD.Links, func(l link.DRBDLink) bool {
 		return model.Key(l.Peer) == model.Key(peer) && l.State != drbd.Connected
@@ -349,7 +354,9 @@ func IsConfirmedDisconnected(w *model.World, r *model.Resource) bool {
 
 // isConnectedToAnyPeer reports whether any online peer reports a DRBD connection to r.
 func isConnectedToAnyPeer(w *model.World, r *model.Resource) bool {
-	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool { return IsConnected(w, o.Definition, o.Node, r.Node) })
+	return slices.ContainsFunc(Replicas(w, r.Definition), func(o *model.Resource) bool {
+		return IsConnected(w, o.Definition, o.Node, r.Node)
+	})
 }
 
 // WithProp returns a copy of props with key set to value, or with key removed if value is empty.

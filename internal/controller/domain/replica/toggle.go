@@ -59,7 +59,12 @@ func StartAddDisk(tx *model.Tx, d *model.Definition, r *model.Resource, disk Dis
 		if !ok || vd.Deleting != nil {
 			continue
 		}
-		p, err := PoolFor(tx.World, d, vd, Spec{Node: r.Node, Pool: disk.Pool, FallbackPool: disk.FallbackPool, Props: next.Props})
+		p, err := PoolFor(tx.World, d, vd, Spec{
+			Node:         r.Node,
+			Pool:         disk.Pool,
+			FallbackPool: disk.FallbackPool,
+			Props:        next.Props,
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -91,8 +96,10 @@ func checkPoolChange(r *model.Resource, pool, requested string) error {
 }
 
 func diskRemovingError(r *model.Resource, pool string) error {
-	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is still being removed.", r.Definition, r.Node).
-		Because("its storage in pool '%s' has not been deleted yet, and a disk in a different pool was requested", pool).
+	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is still being removed.",
+		r.Definition, r.Node).
+		Because("its storage in pool '%s' has not been deleted yet, and a disk in a different pool was requested",
+			pool).
 		Fix("Specify pool '%s', or repeat the command after the removal has completed.", pool).
 		Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 }
@@ -119,7 +126,8 @@ func repeatAdd(tx *model.Tx, r *model.Resource, disk Disk) (*model.Resource, err
 }
 
 func diskCreatingError(r *model.Resource, pool, requested string) error {
-	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is being created in pool '%s'.", r.Definition, r.Node, pool).
+	return apierror.New(v1.FailInUse, "The disk of resource '%s' on node '%s' is being created in pool '%s'.",
+		r.Definition, r.Node, pool).
 		Because("its storage may already exist there, and pool '%s' was requested", requested).
 		Fix("Remove the disk first ('resource toggle-disk --diskless'), or specify pool '%s'.", pool).
 		Ref("RscDfn", r.Definition).Ref("Node", r.Node)
@@ -127,7 +135,8 @@ func diskCreatingError(r *model.Resource, pool, requested string) error {
 
 func checkStack(w *model.World, d *model.Definition, r *model.Resource, stack []v1.LayerType) error {
 	if len(stack) == 0 || stack[0] != v1.LayerTypeDrbd {
-		return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' on node '%s' cannot use this layer list.", d.Name, r.Node).
+		return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' on node '%s' cannot use this layer list.",
+			d.Name, r.Node).
 			Because("field 'layer_list': DRBD must be the first layer, as on the other nodes").
 			Fix("Start the list with DRBD, or omit the list.").Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
@@ -150,7 +159,8 @@ func StartRemoveDisk(tx *model.Tx, r *model.Resource, to model.DisklessKind) (*m
 		next.Removals++
 	default:
 		if len(otherDiskfulNodes(tx.World, r)) == 0 {
-			return nil, apierror.New(v1.FailInsufficientReplicaCount, "Cannot remove the disk of resource '%s' on node '%s'.", r.Definition, r.Node).
+			return nil, apierror.New(v1.FailInsufficientReplicaCount,
+				"Cannot remove the disk of resource '%s' on node '%s'.", r.Definition, r.Node).
 				Because("no other online node has a diskful replica, so the data would be lost").
 				Fix("Create another diskful replica first, or bring the other nodes back online.").
 				Ref("RscDfn", r.Definition).Ref("Node", r.Node)
@@ -216,7 +226,8 @@ func CheckPeerSlots(w *model.World, d *model.Definition, node string) error {
 	slices.Sort(outOfSlots)
 	return apierror.New(v1.FailInsufficientPeerSlots, "Resource '%s' cannot have %d diskful replicas.", d.Name, disks).
 		Because("the DRBD metadata on node '%s' was created with too few peer slots", outOfSlots[0]).
-		Fix("Increase the peer slots of the resource definition and recreate that replica, or remove another replica first.").
+		Fix("Increase the peer slots of the resource definition and recreate that replica, "+
+			"or remove another replica first.").
 		Ref("RscDfn", d.Name).Ref("Node", outOfSlots[0])
 }
 

@@ -25,9 +25,11 @@ func CheckVerify(w *model.World, d *model.Definition, override map[string]string
 		if !known || r.Deleting != nil || slices.Contains(st.Host.Crypto, alg) {
 			continue
 		}
-		return apierror.New(v1.FailInvalidProp, "Cannot use '%s' as the verify algorithm of resource definition '%s'.", alg, d.Name).
+		return apierror.New(v1.FailInvalidProp, "Cannot use '%s' as the verify algorithm of resource definition '%s'.",
+			alg, d.Name).
 			Because("property '%s': the kernel of node '%s' does not support it", keyVerify, r.Node).
-			Fix("Use an algorithm that all nodes of the resource support, such as %s.", strings.Join(commonAlgorithms(w, d), ", ")).Ref("RscDfn", d.Name).Ref("Node", r.Node)
+			Fix("Use an algorithm that all nodes of the resource support, such as %s.",
+				strings.Join(commonAlgorithms(w, d), ", ")).Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return nil
 }

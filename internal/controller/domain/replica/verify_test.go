@@ -14,9 +14,18 @@ func TestCheckVerify(t *testing.T) {
 	tx := model.NewWorld().Begin(model.Env{})
 	d := &model.Definition{Name: "web"}
 	tx.PutDefinition(d)
-	for node, algorithms := range map[string][]string{"n1": {"crc32c", "md5", "sha1"}, "n2": {"md5", "sha1"}, "n3": nil} {
+	for node, algorithms := range map[string][]string{
+		"n1": {"crc32c", "md5", "sha1"},
+		"n2": {"md5", "sha1"},
+		"n3": nil,
+	} {
 		tx.PutNode(&model.Node{Name: node})
-		tx.PutResource(&model.Resource{Definition: "web", Node: node, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, DRBD: &model.ReplicaDRBD{}})
+		tx.PutResource(&model.Resource{
+			Definition: "web",
+			Node:       node,
+			Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			DRBD:       &model.ReplicaDRBD{},
+		})
 		tx.SetNodeStatus(&model.NodeStatus{Node: node, Host: &model.HostInfo{Crypto: algorithms}})
 	}
 	w := tx.Commit(1)
@@ -29,7 +38,8 @@ func TestCheckVerify(t *testing.T) {
 		if !rejected {
 			continue
 		}
-		if f.Code != v1.FailInvalidProp || !strings.Contains(f.Cause, "n") || !strings.Contains(f.Correction, "md5, sha1") {
+		if f.Code != v1.FailInvalidProp || !strings.Contains(f.Cause, "n") ||
+			!strings.Contains(f.Correction, "md5, sha1") {
 			t.Errorf("%s: unexpected error %+v", alg, f)
 		}
 	}

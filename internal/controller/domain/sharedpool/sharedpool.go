@@ -49,7 +49,9 @@ func Owner(w *model.World, definition, space string) *model.Resource {
 
 // Siblings returns the replicas on other nodes that share their storage with r.
 func Siblings(w *model.World, r *model.Resource) []*model.Resource {
-	return slices.DeleteFunc(Members(w, r.Definition, Space(w, r)), func(o *model.Resource) bool { return model.Key(o.Node) == model.Key(r.Node) })
+	return slices.DeleteFunc(Members(w, r.Definition, Space(w, r)), func(o *model.Resource) bool {
+		return model.Key(o.Node) == model.Key(r.Node)
+	})
 }
 
 // Sibling returns any one of the Siblings, or nil.
@@ -67,7 +69,8 @@ func Join(w *model.World, r *model.Resource) error {
 		return nil
 	}
 	if owner.Deleting != nil {
-		return sharingError(r, owner).Because("the volumes on that node are being deleted").Fix("Wait until that replica has been deleted.")
+		return sharingError(r, owner).Because("the volumes on that node are being deleted").
+			Fix("Wait until that replica has been deleted.")
 	}
 	r.Standby, r.Inactive = Space(w, r), true
 	return nil
@@ -86,25 +89,31 @@ func Check(w *model.World, r *model.Resource) error {
 	for _, other := range Siblings(w, r) {
 		for _, member := range []*model.Resource{r, other} {
 			if len(member.Stack) > 1 {
-				return sharingError(r, other).Because("the layer %s stores node-specific metadata on the volume", member.Stack[0]).
+				return sharingError(r, other).Because("the layer %s stores node-specific metadata on the volume",
+					member.Stack[0]).
 					Fix("Use --layer-list storage, or a storage pool in a different shared space.")
 			}
 			for _, v := range member.Volumes {
 				if p, ok := w.Pools.Get(member.Node, v.Pool); !ok || !p.Locked() || p.SharedSpace != Space(w, r) {
-					return sharingError(r, other).Because("storage pool '%s' on node '%s' is not an LVM pool in this shared space with external locking", v.Pool, member.Node).
-						Fix("Keep all volumes in pools created with 'storage-pool create lvm --shared-space NAME --external-locking'.")
+					return sharingError(r, other).
+						Because("storage pool '%s' on node '%s' is not an LVM pool in this shared space with "+
+							"external locking", v.Pool, member.Node).
+						Fix("Keep all volumes in pools created with 'storage-pool create lvm --shared-space NAME " +
+							"--external-locking'.")
 				}
 			}
 		}
 		if r.Standby == "" && other.Standby == "" {
-			return sharingError(r, other).Because("both replicas were created before the resource had volumes").Fix("Delete either replica and create it again after the volume definition.")
+			return sharingError(r, other).Because("both replicas were created before the resource had volumes").
+				Fix("Delete either replica and create it again after the volume definition.")
 		}
 	}
 	return nil
 }
 
 func sharingError(r, other *model.Resource) *apierror.Error {
-	return apierror.New(v1.FailInvalidRequest, "Resource '%s' on node '%s' cannot share its storage with node '%s'.", r.Definition, r.Node, other.Node).
+	return apierror.New(v1.FailInvalidRequest, "Resource '%s' on node '%s' cannot share its storage with node '%s'.",
+		r.Definition, r.Node, other.Node).
 		Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 }
 
@@ -126,8 +135,10 @@ func CheckPool(w *model.World, p *model.Pool) error {
 	for other := range w.Pools.All {
 		sharesSpace := other.Node != p.Node && other.SharedSpace == p.SharedSpace
 		if sharesSpace && (!p.Locked() || !other.Locked()) {
-			return apierror.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.", p.Name, other.Node).
-				Because("field 'external_locking': without lvmlockd, two nodes could allocate the same extents to different volumes").
+			return apierror.New(v1.FailInvalidConfig, "Storage pool '%s' cannot share its storage with node '%s'.",
+				p.Name, other.Node).
+				Because("field 'external_locking': without lvmlockd, two nodes could allocate the same extents to " +
+					"different volumes").
 				Fix("Use 'vgcreate --shared', and create pools of kind LVM with --external-locking on all nodes.")
 		}
 	}

@@ -32,9 +32,11 @@ func Master(w *model.World) (masterkey.Key, error) {
 	}
 	f := apierror.New(v1.FailNotFoundCryptKey, "Encrypted volumes need the cluster's master passphrase.")
 	if w.Crypt() == nil {
-		return masterkey.Key{}, f.Because("no master passphrase has been set").Fix("Set one with 'encryption create-passphrase'.")
+		return masterkey.Key{}, f.Because("no master passphrase has been set").
+			Fix("Set one with 'encryption create-passphrase'.")
 	}
-	return masterkey.Key{}, f.Because("it has not been entered since the controller was started").Fix("Enter it with 'encryption enter-passphrase'.")
+	return masterkey.Key{}, f.Because("it has not been entered since the controller was started").
+		Fix("Enter it with 'encryption enter-passphrase'.")
 }
 
 // CheckPassphrase validates a passphrase. field is the name of the request field that contains it.
@@ -42,9 +44,11 @@ func CheckPassphrase(field, passphrase string) error {
 	invalid := apierror.New(v1.FailInvalidCryptPassphrase, "The passphrase cannot be used.")
 	switch {
 	case passphrase == "":
-		return invalid.Because("field '%s' is missing or empty", field).Fix("Specify a passphrase of at least one character.")
+		return invalid.Because("field '%s' is missing or empty", field).
+			Fix("Specify a passphrase of at least one character.")
 	case len(passphrase) > maxPassphrase:
-		return invalid.Because("field '%s' has %d bytes", field, len(passphrase)).Fix("Use at most %d bytes.", maxPassphrase)
+		return invalid.Because("field '%s' has %d bytes", field, len(passphrase)).
+			Fix("Use at most %d bytes.", maxPassphrase)
 	case strings.ContainsAny(passphrase, "\n\r\x00"):
 		return invalid.Because("field '%s' contains a line break or a zero byte", field).Fix("Use one line of text.")
 	}
@@ -126,8 +130,10 @@ func newKey(tx *model.Tx, k masterkey.Key, d *model.Definition, number int) (str
 	if vd, ok := d.Volume(number); ok && vd.Props[PropPassphrase] != "" {
 		var err error
 		if passphrase, err = k.Decrypt(vd.Props[PropPassphrase]); err != nil {
-			return "", apierror.New(v1.FailCryptInit, "The passphrase of volume definition %d of '%s' cannot be decrypted.", number, d.Name).
-				Because("%v", err).Fix("Set it again with 'volume-definition modify-passphrase %s %d'.", d.Name, number).Wrap(err)
+			return "", apierror.New(v1.FailCryptInit,
+				"The passphrase of volume definition %d of '%s' cannot be decrypted.", number, d.Name).
+				Because("%v", err).Fix("Set it again with 'volume-definition modify-passphrase %s %d'.",
+				d.Name, number).Wrap(err)
 		}
 	}
 	if passphrase == "" {
@@ -140,12 +146,14 @@ func newKey(tx *model.Tx, k masterkey.Key, d *model.Definition, number int) (str
 func checkUnencrypted(d *model.Definition, r *model.Resource) error {
 	for _, v := range r.Volumes {
 		vd, ok := d.Volume(v.Number)
-		if !ok || !vd.Encrypted && vd.Props[PropPassphrase] == "" {
+		if !ok || (!vd.Encrypted && vd.Props[PropPassphrase] == "") {
 			continue
 		}
-		return apierror.New(v1.FailInvalidLayerStack, "Volume %d of resource '%s' would not be encrypted.", v.Number, d.Name).
+		return apierror.New(v1.FailInvalidLayerStack, "Volume %d of resource '%s' would not be encrypted.",
+			v.Number, d.Name).
 			Because("its volume definition has the flag ENCRYPTED or a passphrase, but the layer list has no LUKS").
-			Fix("Use a layer list with luks, such as --layer-list drbd,luks,storage, or create the volume definition without encryption.").
+			Fix("Use a layer list with luks, such as --layer-list drbd,luks,storage, "+
+				"or create the volume definition without encryption.").
 			Ref("RscDfn", d.Name)
 	}
 	return nil

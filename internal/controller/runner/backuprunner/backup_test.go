@@ -32,7 +32,11 @@ func TestBackupAndRestore(t *testing.T) {
 			t.Fatalf("full %+v\nincremental %+v", full, inc)
 		}
 		for name, id := range map[string]string{"old": full.ID, "new": inc.ID} {
-			c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: id, TargetRscName: name, NodeName: "n3"})
+			c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+				LastBackup:    id,
+				TargetRscName: name,
+				NodeName:      "n3",
+			})
 		}
 		c.AwaitDisks("old", map[string]string{"n3": "UpToDate"})
 		c.AwaitDisks("new", map[string]string{"n3": "UpToDate"})
@@ -42,11 +46,15 @@ func TestBackupAndRestore(t *testing.T) {
 		if left := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots?resources=old&resources=new"); len(left) != 0 {
 			t.Errorf("leftover snapshots: %+v", left)
 		}
-		if info := callJSON[v1.BackupInfo](t, c, "POST", clustertest.BackupsPath+"/info", v1.BackupInfoRequest{SrcRscName: "aa", NodeName: "n1"}); info.Count != 2 || info.Latest != inc.ID || len(info.Storpools) != 1 {
+		if info := callJSON[v1.BackupInfo](t, c, "POST", clustertest.BackupsPath+"/info", v1.BackupInfoRequest{
+			SrcRscName: "aa",
+			NodeName:   "n1",
+		}); info.Count != 2 || info.Latest != inc.ID || len(info.Storpools) != 1 {
 			t.Errorf("info = %+v", info)
 		}
 
-		if status, resp := c.Call("DELETE", clustertest.BackupsPath+"?id="+full.ID, nil); status < 400 || !strings.Contains(string(resp), "is an incremental of it") {
+		if status, resp := c.Call("DELETE", clustertest.BackupsPath+"?id="+full.ID, nil); status < 400 ||
+			!strings.Contains(string(resp), "is an incremental of it") {
 			t.Errorf("deleting the base backup returned %d %s", status, resp)
 		}
 		c.Must("DELETE", clustertest.BackupsPath+"?all=true&dryrun=true", nil)
@@ -86,7 +94,8 @@ func TestBackupAborted(t *testing.T) {
 			t.Errorf("aborted backup = %+v", b)
 		}
 		time.Sleep(time.Minute)
-		if snaps := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(snaps) != 0 || c.Bucket.Uploads() != 0 || len(c.Bucket.Keys()) != 0 {
+		if snaps := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(snaps) != 0 || c.Bucket.Uploads() != 0 ||
+			len(c.Bucket.Keys()) != 0 {
 			t.Errorf("leftovers: snapshots %+v, %d uploads, objects %v", snaps, c.Bucket.Uploads(), c.Bucket.Keys())
 		}
 		if b := c.BackUp(v1.BackupCreate{RscName: "aa"}); !b.Success {
@@ -137,7 +146,8 @@ func TestTwentyBackupsAtOnce(t *testing.T) {
 			name := "many" + string(rune('a'+i))
 			names = append(names, name)
 			c.DefineResource(name, nil)
-			c.Must("POST", "/v1/resource-definitions/"+name+"/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
+			c.Must("POST", "/v1/resource-definitions/"+name+"/resources",
+				[]v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
 		}
 		for _, n := range names {
 			c.AwaitDisks(n, map[string]string{"n1": "UpToDate"})
@@ -184,7 +194,11 @@ func TestBackupVerification(t *testing.T) {
 		if p := verification(); p == nil || p.Problem != "" || p.Restored {
 			t.Errorf("verification after reading back = %+v", p)
 		}
-		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", RestoreTestCron: "*/10 * * * *"})
+		c.Must("POST", "/v1/schedules", v1.Schedule{
+			ScheduleName:    "trial",
+			FullCron:        "0 0 1 1 *",
+			RestoreTestCron: "*/10 * * * *",
+		})
 		c.Must("PUT", "/v1/remotes/s3r/backups/schedule/trial/enable", v1.BackupSchedule{RscName: "aa"})
 		time.Sleep(11 * time.Minute)
 		if p := verification(); p == nil || p.Problem != "" || !p.Restored {
@@ -202,7 +216,9 @@ func TestBackupVerification(t *testing.T) {
 		if p := verification(); p == nil || p.Problem == "" {
 			t.Errorf("verification of the corrupt backup = %+v", p)
 		}
-		if st := cluster.Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(st.Alerts, func(n v1.Alert) bool { return n.Kind == v1.AlertBackup && n.Resource == "aa" }) {
+		if st := cluster.Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(st.Alerts, func(n v1.Alert) bool {
+			return n.Kind == v1.AlertBackup && n.Resource == "aa"
+		}) {
 			t.Errorf("no alert for the corrupt backup: %+v", st.Alerts)
 		}
 	})
@@ -222,9 +238,18 @@ func TestBackupOfLVM(t *testing.T) {
 		if err := lvm.AddThinPool("vg", "thin"); err != nil {
 			t.Fatal(err)
 		}
-		c.Must("POST", "/v1/nodes/n3/storage-pools", v1.StoragePool{StoragePoolName: "thin", ProviderKind: v1.ProviderKindLvmThin, Props: map[string]string{model.KeyPoolBacking: "vg/thin"}})
+		c.Must("POST", "/v1/nodes/n3/storage-pools", v1.StoragePool{
+			StoragePoolName: "thin",
+			ProviderKind:    v1.ProviderKindLvmThin,
+			Props:           map[string]string{model.KeyPoolBacking: "vg/thin"},
+		})
 		files := c.BackUp(v1.BackupCreate{RscName: "aa"})
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: files.ID, TargetRscName: "onlvm", NodeName: "n3", StorPoolMap: map[string]string{"pool": "thin"}})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			LastBackup:    files.ID,
+			TargetRscName: "onlvm",
+			NodeName:      "n3",
+			StorPoolMap:   map[string]string{"pool": "thin"},
+		})
 		c.AwaitDisks("onlvm", map[string]string{"n3": "UpToDate"})
 		c.ExpectData("onlvm", "before", "n3")
 		if err := m.SetMark(c.DevicePath("onlvm", "n3"), simhost.MarkData, "by lvm"); err != nil {
@@ -232,7 +257,12 @@ func TestBackupOfLVM(t *testing.T) {
 		}
 		c.BackUp(v1.BackupCreate{RscName: "onlvm"})
 		thin := c.BackUp(v1.BackupCreate{RscName: "onlvm"})
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: thin.ID, TargetRscName: "onfile", NodeName: "n1", StorPoolMap: map[string]string{"thin": "pool"}})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			LastBackup:    thin.ID,
+			TargetRscName: "onfile",
+			NodeName:      "n1",
+			StorPoolMap:   map[string]string{"thin": "pool"},
+		})
 		c.AwaitDisks("onfile", map[string]string{"n1": "UpToDate"})
 		c.ExpectData("onfile", "by lvm", "n1")
 		if thin.BasedOnID == "" {
@@ -254,7 +284,11 @@ func TestBackupOfZFS(t *testing.T) {
 			t.Fatalf("full %+v\nincremental %+v", full, inc)
 		}
 		for name, id := range map[string]string{"old": full.ID, "new": inc.ID} {
-			c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: id, TargetRscName: name, NodeName: "n3"})
+			c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+				LastBackup:    id,
+				TargetRscName: name,
+				NodeName:      "n3",
+			})
 		}
 		c.AwaitDisks("old", map[string]string{"n3": "UpToDate"})
 		c.AwaitDisks("new", map[string]string{"n3": "UpToDate"})
@@ -281,7 +315,11 @@ func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 		if err := simhost.NewZFS(m).AddPool("tank", "/dev/vdc"); err != nil {
 			t.Fatal(err)
 		}
-		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "tank", ProviderKind: v1.ProviderKindZfsThin, Props: map[string]string{"StorDriver/StorPoolName": "tank"}})
+		c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{
+			StoragePoolName: "tank",
+			ProviderKind:    v1.ProviderKindZfsThin,
+			Props:           map[string]string{"StorDriver/StorPoolName": "tank"},
+		})
 	}
 	for _, n := range []string{"n1", "n2", "n3"} {
 		c.Must("PUT", "/v1/nodes/"+n+"/reconnect", nil)
@@ -299,7 +337,8 @@ func zfsClusterWithRemote(t *testing.T) *clustertest.Cluster {
 
 func expectEmptyZpool(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
-	left, err := c.Node("n3").Machine.Run(t.Context(), hostio.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
+	left, err := c.Node("n3").Machine.Run(t.Context(),
+		hostio.Command("zfs", "list", "-H", "-r", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
 	if err != nil || len(left.Stdout) > 0 {
 		t.Errorf("leftover datasets in the pool: %s, %v", left.Stdout, err)
 	}

@@ -54,7 +54,9 @@ func (s *Runner) Catalog(ctx context.Context, name string) (*backupmanifest.Cata
 }
 
 // readCatalog builds a catalog of the backups whose object keys start with prefix.
-func (s *Runner) readCatalog(ctx context.Context, name string, store shipping.Store, prefix string) (*backupmanifest.Catalog, error) {
+func (s *Runner) readCatalog(
+	ctx context.Context, name string, store shipping.Store, prefix string,
+) (*backupmanifest.Catalog, error) {
 	objects, listed := map[string]int64{}, time.Now()
 	var manifestObjects []shipping.Object
 	err := store.List(ctx, prefix, func(o shipping.Object) bool {
@@ -87,12 +89,17 @@ func (s *Runner) readCatalog(ctx context.Context, name string, store shipping.St
 	}
 	c := backupmanifest.New(objects, manifests)
 	c.Listed = listed
-	s.update(ctx, "record damaged backups", func(tx *model.Tx) error { backup.RecordListing(tx, name, prefix, &c); return nil })
+	s.update(ctx, "record damaged backups", func(tx *model.Tx) error {
+		backup.RecordListing(tx, name, prefix, &c)
+		return nil
+	})
 	return &c, nil
 }
 
 // lookup returns the cached manifests, and the objects whose manifests are not cached.
-func (m *manifestCache) lookup(remote string, objects []shipping.Object) (cached map[string]backupmanifest.Manifest, missing []shipping.Object) {
+func (m *manifestCache) lookup(
+	remote string, objects []shipping.Object,
+) (cached map[string]backupmanifest.Manifest, missing []shipping.Object) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	cached = map[string]backupmanifest.Manifest{}
@@ -108,7 +115,9 @@ func (m *manifestCache) lookup(remote string, objects []shipping.Object) (cached
 
 // readManifest reads the manifest of a backup. An object that does not parse as a manifest belongs to another
 // application and is treated as missing.
-func readManifest(ctx context.Context, store shipping.Store, key string) (m backupmanifest.Manifest, exists bool, err error) {
+func readManifest(
+	ctx context.Context, store shipping.Store, key string,
+) (m backupmanifest.Manifest, exists bool, err error) {
 	err = quickRetry().Do(ctx, func() error {
 		r, err := store.Open(ctx, key, 0)
 		if err != nil {

@@ -30,7 +30,12 @@ func TestBackupsUnderRandomFaults(t *testing.T) {
 	for seed := range *backupRuns {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := &backupChaos{t: t, c: clustertest.ForBackups(t), random: rand.New(rand.NewPCG(seed, 1)), written: map[string]string{}}
+				b := &backupChaos{
+					t:       t,
+					c:       clustertest.ForBackups(t),
+					random:  rand.New(rand.NewPCG(seed, 1)),
+					written: map[string]string{},
+				}
 				defer b.c.Close()
 				b.run()
 				b.check()
@@ -67,7 +72,8 @@ func (b *backupChaos) run() {
 		data, resource := fmt.Sprint("round ", i), []string{"aa", "aa", "bb"}[b.pick(3)]
 		b.c.WriteData("n3", data)
 		var rcs []v1.ApiCallRc
-		if status, resp := b.c.Call("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: resource}); status < 400 && json.Unmarshal(resp, &rcs) == nil {
+		if status, resp := b.c.Call("POST", clustertest.BackupsPath,
+			v1.BackupCreate{RscName: resource}); status < 400 && json.Unmarshal(resp, &rcs) == nil {
 			b.written[rcs[0].ObjRefs["Snapshot"]] = data
 		}
 		time.Sleep(time.Duration(b.pick(3000)) * time.Millisecond)
@@ -76,7 +82,8 @@ func (b *backupChaos) run() {
 		time.Sleep(15 * time.Second)
 	}
 	b.c.Bucket.Fail(nil)
-	for minute := 0; slices.ContainsFunc(slices.Collect(b.c.World().Transfers.All), (*model.Transfer).Active); minute++ {
+	for minute := 0; slices.ContainsFunc(slices.Collect(b.c.World().Transfers.All),
+		(*model.Transfer).Active); minute++ {
 		if minute == 20 {
 			b.t.Fatalf("transfers did not finish: %+v", cluster.Get[v1.BackupList](b.c, clustertest.BackupsPath))
 		}
@@ -101,7 +108,8 @@ func (b *backupChaos) injectFault() {
 		c.Call("POST", clustertest.BackupsPath+"/abort", v1.BackupAbort{RscName: "aa"})
 	case 3:
 		if keys := c.Bucket.Keys(); len(keys) > 0 {
-			c.Call("DELETE", fmt.Sprintf("%s?cascading=%t&s3key=%s", clustertest.BackupsPath, b.pick(2) == 0, keys[b.pick(len(keys))]), nil)
+			c.Call("DELETE", fmt.Sprintf("%s?cascading=%t&s3key=%s",
+				clustertest.BackupsPath, b.pick(2) == 0, keys[b.pick(len(keys))]), nil)
 		}
 	}
 }
@@ -110,7 +118,7 @@ func (b *backupChaos) check() {
 	t, c := b.t, b.c
 	list, succeeded, newest := cluster.Get[v1.BackupList](c, clustertest.BackupsPath), 0, ""
 	for id, row := range list.Linstor {
-		if row.Success != row.Restorable || !row.Success && row.FailMessages == "" {
+		if row.Success != row.Restorable || (!row.Success && row.FailMessages == "") {
 			t.Errorf("%s has a broken chain or failed without a reason: %+v", id, row)
 		}
 		if row.Success {
@@ -122,12 +130,17 @@ func (b *backupChaos) check() {
 	}
 	time.Sleep(time.Minute)
 	if snaps := c.World().Snapshots.Len(); len(list.Other.Files) > 0 || c.Bucket.Uploads() > 0 || snaps != succeeded {
-		t.Errorf("%d backups succeeded; found %d snapshots, %d uploads, stray objects %v", succeeded, snaps, c.Bucket.Uploads(), list.Other.Files)
+		t.Errorf("%d backups succeeded; found %d snapshots, %d uploads, stray objects %v",
+			succeeded, snaps, c.Bucket.Uploads(), list.Other.Files)
 	}
 	if newest == "" {
 		return
 	}
-	c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "back", NodeName: "n3"})
+	c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+		SrcRscName:    "aa",
+		TargetRscName: "back",
+		NodeName:      "n3",
+	})
 	c.AwaitDisks("back", map[string]string{"n3": "UpToDate"})
 	c.ExpectData("back", b.written[newest], "n3")
 }

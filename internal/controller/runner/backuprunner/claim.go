@@ -28,7 +28,8 @@ func (s *Runner) claim(ctx context.Context, store shipping.Store, t *model.Trans
 		}
 	}
 	if taken {
-		return apierror.New(v1.FailInvalidBackupConfig, "Remote '%s' already has a backup named '%s'.", t.Remote, t.Backup).
+		return apierror.New(v1.FailInvalidBackupConfig, "Remote '%s' already has a backup named '%s'.",
+			t.Remote, t.Backup).
 			Fix("If clusters share a bucket, give each a different value for the property BackupShipping/S3KeySuffix.")
 	}
 	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkClaimed(tx, t); return nil })

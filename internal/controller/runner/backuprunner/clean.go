@@ -27,7 +27,7 @@ func (s *Runner) isReleased(w *model.World, t *model.Transfer) bool {
 		n = &node{jobIDs: []string{t.ID}, lastSeen: time.Now()}
 		s.nodes[t.Node] = n
 	}
-	return !n.polling && !slices.Contains(n.jobIDs, t.ID) || time.Since(n.lastSeen) > nodeAbortTimeout
+	return (!n.polling && !slices.Contains(n.jobIDs, t.ID)) || time.Since(n.lastSeen) > nodeAbortTimeout
 }
 
 // quickRetry is the retry policy within one poll; the next poll resumes the work.
@@ -71,7 +71,8 @@ func (s *Runner) deleteObjects(ctx context.Context, t *model.Transfer) bool {
 	if ctx.Err() != nil || errors.Is(s.deferIfTemporary(w, t, err), errRetryLater) {
 		return false
 	}
-	s.cfg.Log.Warn("cleanup of a failed backup failed; objects may remain on the remote", "res", t.Definition, "remote", t.Remote, "objects", t.Objects, "err", err)
+	s.cfg.Log.Warn("cleanup of a failed backup failed; objects may remain on the remote", "res", t.Definition, "remote",
+		t.Remote, "objects", t.Objects, "err", err)
 	return true
 }
 
@@ -85,7 +86,10 @@ func (s *Runner) keepComplete(ctx context.Context, store shipping.Store, t *mode
 	if err := quickRetry().Do(ctx, func() error { return store.Delete(ctx, backup.ClaimKey(t)) }); err != nil {
 		s.cfg.Log.Warn("failed to delete the claim of a complete backup", "object", backup.ClaimKey(t), "err", err)
 	}
-	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.FinishUpload(tx, t, m.Bytes()); return nil })
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.FinishUpload(tx, t, m.Bytes())
+		return nil
+	})
 	return true, nil
 }
 
@@ -95,15 +99,22 @@ func (s *Runner) remove(ctx context.Context, t *model.Transfer) {
 	store, err := s.open(w, t.Remote)
 	for _, key := range t.Objects {
 		if err == nil {
-			err = shipping.RetryPolicy{MaxAttempts: 5, InitialDelay: time.Second, MaxDelay: 8 * time.Second}.Do(ctx, func() error { return store.Delete(ctx, key) })
+			err = shipping.RetryPolicy{
+				MaxAttempts:  5,
+				InitialDelay: time.Second,
+				MaxDelay:     8 * time.Second,
+			}.Do(ctx, func() error { return store.Delete(ctx, key) })
 		}
 	}
-	if ctx.Err() != nil || err != nil && errors.Is(s.deferIfTemporary(w, t, err), errRetryLater) {
+	if ctx.Err() != nil || (err != nil && errors.Is(s.deferIfTemporary(w, t, err), errRetryLater)) {
 		return
 	}
 	reason := ""
 	if err != nil {
 		reason = errorText(err)
 	}
-	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.FinishDelete(tx, t, reason); return nil })
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.FinishDelete(tx, t, reason)
+		return nil
+	})
 }

@@ -90,11 +90,17 @@ func (s *Runner) advanceReceive(ctx context.Context, t *model.Transfer, rep wire
 		}
 		err = target.Receive(ctx, req)
 		if errors.Is(err, ErrLinstor) && t.Base == "" {
-			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkLinstorReceiver(tx, t); return nil })
+			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+				backup.MarkLinstorReceiver(tx, t)
+				return nil
+			})
 			return nil
 		}
 		if (errors.Is(err, ErrNoBase) || errors.Is(err, ErrLinstor)) && t.Base != "" {
-			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.RestartAsFull(tx, t); return nil })
+			s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+				backup.RestartAsFull(tx, t)
+				return nil
+			})
 			return nil
 		} else if err != nil {
 			return err

@@ -25,7 +25,11 @@ func TestDetectedDamageMarksChain(t *testing.T) {
 	for name, detect := range map[string]func(c *clustertest.Cluster, full v1.Backup){
 		"restore": func(c *clustertest.Cluster, full v1.Backup) {
 			corrupt(c, full)
-			c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "bad", NodeName: "n3"})
+			c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+				SrcRscName:    "aa",
+				TargetRscName: "bad",
+				NodeName:      "n3",
+			})
 		},
 		"verify": func(c *clustertest.Cluster, full v1.Backup) {
 			corrupt(c, full)
@@ -58,7 +62,8 @@ func testDamagedChain(t *testing.T, detect func(*clustertest.Cluster, v1.Backup)
 		t.Error("no backup alert was raised")
 	}
 	for _, id := range []string{full.ID, inc.ID} {
-		if b := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[id]; b.Success || b.Restorable || b.FailMessages == "" {
+		if b := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[id]; b.Success || b.Restorable ||
+			b.FailMessages == "" {
 			t.Errorf("backup of the damaged chain is listed as %+v", b)
 		}
 	}
@@ -71,7 +76,11 @@ func testDamagedChain(t *testing.T, detect func(*clustertest.Cluster, v1.Backup)
 	if causes := backupAlertCauses(c); causes != "" {
 		t.Errorf("alerts after following the advice: %s", causes)
 	}
-	c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: next.ID, TargetRscName: "back", NodeName: "n3"})
+	c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+		LastBackup:    next.ID,
+		TargetRscName: "back",
+		NodeName:      "n3",
+	})
 	c.AwaitDisks("back", map[string]string{"n3": "UpToDate"})
 	c.ExpectData("back", "later", "n3")
 }

@@ -58,14 +58,16 @@ func TestBackupRemoteConcurrencyLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.ForBackups(t)
 		defer c.Close()
-		c.ExpectActionableError("PUT", "/v1/remotes/s3/s3r", v1.S3Remote{RemoteLimits: v1.RemoteLimits{MaxRateKiB: new(int32(-1))}}, "max_rate_kib")
+		c.ExpectActionableError("PUT", "/v1/remotes/s3/s3r",
+			v1.S3Remote{RemoteLimits: v1.RemoteLimits{MaxRateKiB: new(int32(-1))}}, "max_rate_kib")
 		c.Must("PUT", "/v1/remotes/s3/s3r", v1.S3Remote{RemoteLimits: v1.RemoteLimits{MaxConcurrent: new(int32(1))}})
 		stallUploads(c)
 		c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "aa"})
 		time.Sleep(5 * time.Second)
 		c.Must("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "bb", SnapName: "second"})
 		time.Sleep(5 * time.Second)
-		if q := cluster.Get[v1.BackupQueues](c, "/v1/view/backup/queue?snap_to_node=true").SnapQueues; len(q) != 1 || !strings.Contains(q[0].Reason, "remote 's3r'") {
+		if q := cluster.Get[v1.BackupQueues](c, "/v1/view/backup/queue?snap_to_node=true").SnapQueues; len(q) != 1 ||
+			!strings.Contains(q[0].Reason, "remote 's3r'") {
 			t.Errorf("queue: %+v", q)
 		}
 		c.Bucket.Fail(nil)
@@ -110,13 +112,19 @@ func TestBackupCannotBeRestored(t *testing.T) {
 		missingBase := "its base backup '" + full.ID + "' is missing"
 		expectRestoreRejected := func(to, pool, want string) {
 			t.Helper()
-			c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: to, NodeName: "n3", StorPoolMap: map[string]string{"pool": pool}}, want)
+			c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+				SrcRscName:    "aa",
+				TargetRscName: to,
+				NodeName:      "n3",
+				StorPoolMap:   map[string]string{"pool": pool},
+			}, want)
 		}
 		expectRestoreRejected("bb", "pool", "already exists")
 		expectRestoreRejected("back", "nope", "does not exist on that node")
 		expectRestoreRejected("back", "DfltDisklessStorPool", "its kind is DISKLESS")
 		huge := fmt.Sprintf(`"snapshotAllocatedSize":%d,"snapshotUsableSize"`, int64(1)<<50)
-		meta := strings.NewReplacer(`"snapshotAllocatedSize"`, `"former"`, `"snapshotUsableSize"`, huge).Replace(string(c.Bucket.Object(inc.S3.MetaName)))
+		meta := strings.NewReplacer(`"snapshotAllocatedSize"`, `"former"`, `"snapshotUsableSize"`, huge).
+			Replace(string(c.Bucket.Object(inc.S3.MetaName)))
 		c.Bucket.Set(inc.S3.MetaName, []byte(meta))
 		expectRestoreRejected("back", "pool", "too small")
 		if err := c.Bucket.Delete(t.Context(), full.S3.MetaName); err != nil {
@@ -126,7 +134,11 @@ func TestBackupCannotBeRestored(t *testing.T) {
 		if _, exists := c.World().Definitions.Get("back"); exists {
 			t.Error("a rejected restore left its resource definition behind")
 		}
-		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "trial", FullCron: "0 0 1 1 *", RestoreTestCron: "* * * * *"})
+		c.Must("POST", "/v1/schedules", v1.Schedule{
+			ScheduleName:    "trial",
+			FullCron:        "0 0 1 1 *",
+			RestoreTestCron: "* * * * *",
+		})
 		c.Must("PUT", clustertest.BackupsPath+"/schedule/trial/enable", v1.BackupSchedule{RscName: "aa"})
 		time.Sleep(2 * time.Minute)
 		if causes := backupAlertCauses(c); !strings.Contains(causes, missingBase) {
@@ -149,8 +161,13 @@ func TestBackupOfDeletedSource(t *testing.T) {
 			c.Must("DELETE", "/v1/resource-definitions/aa/resources/"+n, nil)
 		}
 		c.Bucket.Fail(nil)
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "back"}})
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: c.AwaitBackup(snap).ID, TargetRscName: "back", NodeName: "n3"})
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "back"}})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			LastBackup:    c.AwaitBackup(snap).ID,
+			TargetRscName: "back",
+			NodeName:      "n3",
+		})
 		c.AwaitDisks("back", map[string]string{"n3": "UpToDate"})
 		c.ExpectData("back", "before", "n3")
 	})
@@ -167,7 +184,14 @@ func TestBackupOnNewCluster(t *testing.T) {
 		defer fresh.Close()
 		fresh.StartWithDRBD(1)
 		fresh.CreateS3Remote()
-		c.Must("POST", "/v1/remotes/s3", v1.S3Remote{RemoteName: "s3r", Endpoint: "http://s3", Bucket: "b", Region: "r", AccessKey: "a", SecretKey: "s"})
+		c.Must("POST", "/v1/remotes/s3", v1.S3Remote{
+			RemoteName: "s3r",
+			Endpoint:   "http://s3",
+			Bucket:     "b",
+			Region:     "r",
+			AccessKey:  "a",
+			SecretKey:  "s",
+		})
 		if err := c.Node("n1").Machine.SetMark(c.DevicePath("web", "n1"), simhost.MarkData, "secret"); err != nil {
 			t.Fatal(err)
 		}
@@ -199,7 +223,11 @@ func TestRestoreResumesAfterReboot(t *testing.T) {
 		full := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		inc := c.BackUp(v1.BackupCreate{RscName: "aa"})
 		blockDownload(c, full)
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "back", NodeName: "n3"})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			SrcRscName:    "aa",
+			TargetRscName: "back",
+			NodeName:      "n3",
+		})
 		time.Sleep(10 * time.Second) // progress is saved every few seconds
 		blockDownload(c, inc)
 		time.Sleep(20 * time.Second)
@@ -228,7 +256,11 @@ func TestCompleteBackupIsNeverWiped(t *testing.T) {
 		if why := backupAlertCauses(c); !b.Success || why != "" {
 			t.Fatalf("backup %+v, alerts %q", b, why)
 		}
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "back", NodeName: "n3"})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			LastBackup:    b.ID,
+			TargetRscName: "back",
+			NodeName:      "n3",
+		})
 		c.AwaitDisks("back", map[string]string{"n3": "UpToDate"})
 		c.ExpectData("back", "before", "n3")
 	})

@@ -12,7 +12,8 @@ import (
 )
 
 func allowForceRestore(c *clustertest.Cluster, resource string) {
-	c.Must("PUT", "/v1/resource-definitions/"+resource, v1.ResourceDefinitionModify{OverrideProps: map[string]string{"BackupShipping/AllowForceRestore": "true"}})
+	c.Must("PUT", "/v1/resource-definitions/"+resource,
+		v1.ResourceDefinitionModify{OverrideProps: map[string]string{"BackupShipping/AllowForceRestore": "true"}})
 }
 
 // TestForcedRestore checks that a forced restore replaces the data of a resource only if the resource allows
@@ -46,7 +47,8 @@ func TestForcedRestore(t *testing.T) {
 		}
 		c.Bucket.Fail(nil)
 		expectSettled("later")
-		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores; len(failures) != 1 || !strings.Contains(failures[0], "in use") {
+		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).
+			Linstor[b.ID].FailedRestores; len(failures) != 1 || !strings.Contains(failures[0], "in use") {
 			t.Errorf("failed restores = %q", failures)
 		}
 		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", in, "in use")
@@ -57,7 +59,8 @@ func TestForcedRestore(t *testing.T) {
 
 		c.Must("POST", clustertest.BackupsPath+"/restore", in)
 		expectSettled("before")
-		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).Linstor[b.ID].FailedRestores; len(failures) != 0 {
+		if failures := cluster.Get[v1.BackupList](c, clustertest.BackupsPath).
+			Linstor[b.ID].FailedRestores; len(failures) != 0 {
 			t.Errorf("failed restores after a successful restore = %q, want none", failures)
 		}
 	})
@@ -72,7 +75,12 @@ func TestForcedShipment(t *testing.T) {
 		defer dst.Close()
 		ship := func(node string) {
 			t.Helper()
-			rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: "copy", DstNodeName: node, ForceRestore: true})
+			rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
+				SrcRscName:   "aa",
+				DstRscName:   "copy",
+				DstNodeName:  node,
+				ForceRestore: true,
+			})
 			if b := awaitShipment(t, src, rcs[0].ObjRefs["Snapshot"]); !b.Success {
 				t.Fatalf("shipping: %+v", b)
 			}

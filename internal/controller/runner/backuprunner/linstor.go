@@ -63,7 +63,8 @@ func (s *Runner) toLinstor(ctx context.Context, t *model.Transfer, rep wire.Ship
 			s.applyRetention(ctx, t)
 		}
 	case t.To.Linstor.Host == "" && time.Since(*t.Started) > outageTimeout:
-		return fmt.Errorf("%w: it did not report a destination for the snapshot within %s; its remote for this cluster may have the wrong address", ErrRejected, outageTimeout)
+		return fmt.Errorf("%w: it did not report a destination for the snapshot within %s; "+
+			"its remote for this cluster may have the wrong address", ErrRejected, outageTimeout)
 	}
 	return nil
 }
@@ -87,7 +88,10 @@ func (s *Runner) invite(ctx context.Context, t *model.Transfer) {
 		s.handleClusterError(ctx, t, err)
 		return
 	}
-	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.MarkSenderNotified(tx, t); return nil })
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.MarkSenderNotified(tx, t)
+		return nil
+	})
 }
 
 // acknowledge notifies a LINSTOR cluster that a transfer is complete. Otherwise LINSTOR would keep the
@@ -100,9 +104,14 @@ func (s *Runner) acknowledge(ctx context.Context, t *model.Transfer) {
 	defer cancel()
 	source, err := s.linstor(t)
 	if err == nil {
-		err = source.LinstorDone(ctx, v1.LinstorDone{Responses: []byte("[]"), LinstorRemoteName: t.From.Linstor.Remote, StltRemoteName: t.From.Linstor.CallbackID})
+		err = source.LinstorDone(ctx, v1.LinstorDone{
+			Responses:         []byte("[]"),
+			LinstorRemoteName: t.From.Linstor.Remote,
+			StltRemoteName:    t.From.Linstor.CallbackID,
+		})
 	}
 	if err != nil {
-		s.cfg.Log.Warn("failed to notify another cluster that its snapshot was received", "res", t.Definition, "remote", t.Remote, "err", err)
+		s.cfg.Log.Warn("failed to notify another cluster that its snapshot was received", "res", t.Definition, "remote",
+			t.Remote, "err", err)
 	}
 }

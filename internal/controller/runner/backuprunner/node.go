@@ -73,7 +73,9 @@ func (s *Runner) pollNode(name string, transfers []*model.Transfer) func(context
 }
 
 // sendJobs sends a node its jobs. It returns the response and the IDs of the jobs that were sent.
-func (s *Runner) sendJobs(ctx context.Context, peer link.Peer, name string, transfers []*model.Transfer) (wire.ShipResponse, []string, error) {
+func (s *Runner) sendJobs(
+	ctx context.Context, peer link.Peer, name string, transfers []*model.Transfer,
+) (wire.ShipResponse, []string, error) {
 	req := wire.ShipRequest{Fence: s.cfg.Fence(), RateKiB: backup.Rate(s.cfg.Engine.World(), name)}
 	var ids []string
 	for _, t := range transfers {
@@ -101,7 +103,10 @@ func (s *Runner) fail(ctx context.Context, t *model.Transfer, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.Fail(tx, t, errorText(err), false); return nil })
+	s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.Fail(tx, t, errorText(err), false)
+		return nil
+	})
 }
 
 // errorText formats an error with its cause and correction.
@@ -217,18 +222,28 @@ func (s *Runner) applyReport(ctx context.Context, t *model.Transfer, r wire.Ship
 		s.mu.Lock()
 		job := s.jobs[t.ID]
 		s.mu.Unlock()
-		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.RecordRead(tx, t, job); return nil })
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			backup.RecordRead(tx, t, job)
+			return nil
+		})
 	}
 	switch {
 	case r.Problem != nil:
-		reason := errorText(&apierror.Error{Message: r.Problem.Message, Cause: r.Problem.Cause, Correction: r.Problem.Correction})
+		reason := errorText(&apierror.Error{
+			Message:    r.Problem.Message,
+			Cause:      r.Problem.Cause,
+			Correction: r.Problem.Correction,
+		})
 		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
 			backup.FailOnNode(tx, t, reason, r.Problem)
 			return nil
 		})
 	case !r.Done || t.To != nil:
 	case t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest:
-		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.FinishVerification(tx, t, r); return nil })
+		s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+			backup.FinishVerification(tx, t, r)
+			return nil
+		})
 	case t.Kind == model.TransferRestore:
 		s.acknowledge(ctx, t)
 		reason := errors.New("its replica could not be stored; see the controller log")
@@ -255,7 +270,11 @@ func (s *Runner) writeManifest(ctx context.Context, t *model.Transfer, r wire.Sh
 		key, m := backup.BuildManifest(w, t, r, time.Now())
 		var data []byte
 		if data, err = json.Marshal(m); err == nil {
-			err = shipping.RetryPolicy{MaxAttempts: 3, InitialDelay: time.Second, MaxDelay: time.Second}.Do(ctx, func() error { return store.Put(ctx, key, data) })
+			err = shipping.RetryPolicy{
+				MaxAttempts:  3,
+				InitialDelay: time.Second,
+				MaxDelay:     time.Second,
+			}.Do(ctx, func() error { return store.Put(ctx, key, data) })
 		}
 	}
 	if err == nil {
@@ -271,7 +290,10 @@ func (s *Runner) writeManifest(ctx context.Context, t *model.Transfer, r wire.Sh
 	for _, v := range r.Volumes {
 		bytes += v.Bytes
 	}
-	if s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error { backup.FinishUpload(tx, t, bytes); return nil }) {
+	if s.updateTransfer(ctx, t, func(tx *model.Tx, t *model.Transfer) error {
+		backup.FinishUpload(tx, t, bytes)
+		return nil
+	}) {
 		s.applyRetention(ctx, t)
 	}
 }

@@ -13,7 +13,11 @@ func TestProgress(t *testing.T) {
 	var h history
 	h = h.add(time.Unix(0, 0), link.ShipReport{TotalKiB: 100_000})
 	for s := int64(1); s <= 100; s++ {
-		h = h.add(time.Unix(s, 0), link.ShipReport{TotalKiB: 100_000, ReadKiB: 50_000 + 100*s, TransferredKiB: 25_000 + 50*s})
+		h = h.add(time.Unix(s, 0), link.ShipReport{
+			TotalKiB:       100_000,
+			ReadKiB:        50_000 + 100*s,
+			TransferredKiB: 25_000 + 50*s,
+		})
 	}
 	if got, want := h.progress(), (v1.BackupProgress{Percent: 60, RateKiB: 50, RemainingMS: 400_000}); got != want {
 		t.Errorf("progress = %+v, want %+v", got, want)

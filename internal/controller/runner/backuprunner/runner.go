@@ -80,8 +80,17 @@ type node struct {
 
 // New returns a Runner.
 func New(cfg Config) *Runner {
-	return &Runner{cfg: cfg, nodes: map[string]*node{}, busy: map[string]bool{}, jobs: map[string]wire.ShipJob{}, reports: map[string]wire.ShipReport{},
-		histories: map[string]history{}, failing: map[string]outage{}, lastPolled: map[string]time.Time{}, manifests: manifestCache{entries: map[string]cachedManifest{}}}
+	return &Runner{
+		cfg:        cfg,
+		nodes:      map[string]*node{},
+		busy:       map[string]bool{},
+		jobs:       map[string]wire.ShipJob{},
+		reports:    map[string]wire.ShipReport{},
+		histories:  map[string]history{},
+		failing:    map[string]outage{},
+		lastPolled: map[string]time.Time{},
+		manifests:  manifestCache{entries: map[string]cachedManifest{}},
+	}
 }
 
 // Recover aborts the backups whose snapshot was being taken when the controller stopped. It must be called

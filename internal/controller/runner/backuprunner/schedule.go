@@ -42,10 +42,16 @@ func (s *Runner) runSchedules(ctx context.Context) {
 
 func (s *Runner) startBackups(ctx context.Context, runs []schedule.Run) {
 	for _, run := range runs {
-		err := s.withSnapshot(ctx, "schedule", func(tx *model.Tx, r *routes.Request) error { return backup.StartScheduled(tx, run, r) })
+		err := s.withSnapshot(ctx, "schedule", func(tx *model.Tx, r *routes.Request) error {
+			return backup.StartScheduled(tx, run, r)
+		})
 		if err != nil && ctx.Err() == nil {
-			s.cfg.Log.Warn("scheduled backup failed to start", "res", run.Definition, "schedule", run.Schedule, "err", err)
-			s.update(ctx, "record missed backup", func(tx *model.Tx) error { backup.RecordMissed(tx, run, errorText(err)); return nil })
+			s.cfg.Log.Warn("scheduled backup failed to start", "res", run.Definition, "schedule",
+				run.Schedule, "err", err)
+			s.update(ctx, "record missed backup", func(tx *model.Tx) error {
+				backup.RecordMissed(tx, run, errorText(err))
+				return nil
+			})
 		}
 	}
 }
@@ -71,10 +77,15 @@ func (s *Runner) applyRetention(ctx context.Context, t *model.Transfer) {
 func (s *Runner) startRestoreTest(ctx context.Context, run schedule.Run) {
 	c, err := s.Catalog(ctx, run.Remote)
 	if err == nil {
-		_, err = s.cfg.Engine.Do(ctx, "schedule", func(tx *model.Tx) error { return backup.StartRestoreTest(tx, run, c) })
+		_, err = s.cfg.Engine.Do(ctx, "schedule", func(tx *model.Tx) error {
+			return backup.StartRestoreTest(tx, run, c)
+		})
 	}
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("restore test failed to start", "res", run.Definition, "schedule", run.Schedule, "err", err)
-		s.update(ctx, "record missed restore test", func(tx *model.Tx) error { backup.RecordMissedRestoreTest(tx, run, errorText(err)); return nil })
+		s.update(ctx, "record missed restore test", func(tx *model.Tx) error {
+			backup.RecordMissedRestoreTest(tx, run, errorText(err))
+			return nil
+		})
 	}
 }

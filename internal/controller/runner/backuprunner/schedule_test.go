@@ -91,7 +91,10 @@ func TestFiftyDueAtOnce(t *testing.T) {
 		c := clustertest.ForBackups(t)
 		defer c.Close()
 		for i := range 50 {
-			c.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: fmt.Sprintf("many%02d", i), VolumeSizes: []int64{4096}})
+			c.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", v1.ResourceGroupSpawn{
+				ResourceDefinitionName: fmt.Sprintf("many%02d", i),
+				VolumeSizes:            []int64{4096},
+			})
 		}
 		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "hourly", FullCron: "0 * * * *"})
 		c.Must("PUT", "/v1/remotes/s3r/backups/schedule/hourly/enable", v1.BackupSchedule{})

@@ -26,7 +26,11 @@ func TestBackupOfOldSnapshotIsNotTheNewest(t *testing.T) {
 		if b := c.BackUp(v1.BackupCreate{RscName: "aa", SnapName: "s2"}); !b.Success || b.AgeMS != 0 {
 			t.Errorf("the backup of an old snapshot is listed as %+v", b)
 		}
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "new", NodeName: "n3"})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			SrcRscName:    "aa",
+			TargetRscName: "new",
+			NodeName:      "n3",
+		})
 		c.AwaitDisks("new", map[string]string{"n3": "UpToDate"})
 		c.ExpectData("new", "later", "n3")
 		if next := c.BackUp(v1.BackupCreate{RscName: "aa"}); next.BasedOnID != fresh.ID+".meta" {
@@ -43,7 +47,11 @@ func TestUnreplicatedRestoreNeedsID(t *testing.T) {
 		if !b.Unreplicated || b.OriginNode != "n2" {
 			t.Errorf("the backup is listed as %+v", b)
 		}
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "data", TargetRscName: "one", NodeName: "n3"})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			SrcRscName:    "data",
+			TargetRscName: "one",
+			NodeName:      "n3",
+		})
 		c.BackUp(v1.BackupCreate{RscName: "data", NodeName: "n1"})
 		restore := v1.BackupRestore{SrcRscName: "data", TargetRscName: "two", NodeName: "n3"}
 		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", restore, "'"+b.ID+"' of node 'n2'")
@@ -65,7 +73,11 @@ func TestBackupIsFullAfterItsBaseIsLost(t *testing.T) {
 		if b := c.BackUp(v1.BackupCreate{RscName: "aa"}); !b.Success || b.BasedOnID != "" {
 			t.Fatalf("next backup = %+v, want a successful full backup", b)
 		}
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "new", NodeName: "n3"})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			SrcRscName:    "aa",
+			TargetRscName: "new",
+			NodeName:      "n3",
+		})
 		c.AwaitDisks("new", map[string]string{"n3": "UpToDate"})
 		c.ExpectData("new", "later", "n3")
 	})
@@ -77,9 +89,16 @@ func TestRestoreRejectsRenameOfUnknownPool(t *testing.T) {
 		defer c.Close()
 		c.BackUp(v1.BackupCreate{RscName: "aa"})
 		pools := map[string]string{"nosuch": "pool"}
-		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{SrcRscName: "aa", TargetRscName: "new",
-			NodeName: "n3", StorPoolMap: pools}, "cannot be renamed")
-		c.ExpectActionableError("POST", clustertest.BackupsPath+"/info", v1.BackupInfoRequest{SrcRscName: "aa", StorPoolMap: pools},
+		c.ExpectActionableError("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			SrcRscName:    "aa",
+			TargetRscName: "new",
+			NodeName:      "n3",
+			StorPoolMap:   pools,
+		}, "cannot be renamed")
+		c.ExpectActionableError("POST", clustertest.BackupsPath+"/info", v1.BackupInfoRequest{
+			SrcRscName:  "aa",
+			StorPoolMap: pools,
+		},
 			"cannot be renamed")
 	})
 }
@@ -90,7 +109,8 @@ func TestUnreplicatedBackupNeedsNode(t *testing.T) {
 		defer c.Close()
 		c.ExpectActionableError("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "data"}, "--node")
 		c.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "often", FullCron: "* * * * *"})
-		c.ExpectActionableError("PUT", clustertest.BackupsPath+"/schedule/often/enable", v1.BackupSchedule{RscName: "data"}, "--node")
+		c.ExpectActionableError("PUT", clustertest.BackupsPath+"/schedule/often/enable",
+			v1.BackupSchedule{RscName: "data"}, "--node")
 
 		b := c.BackUp(v1.BackupCreate{RscName: "data", NodeName: "n2"})
 		c.Must("POST", clustertest.BackupsPath+"/restore",
@@ -101,11 +121,18 @@ func TestUnreplicatedBackupNeedsNode(t *testing.T) {
 		// The disk of another node is not a substitute, neither for an existing snapshot nor when n2 is
 		// offline.
 		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "blank", Nodes: []string{"n1"}})
-		c.ExpectActionableError("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "data", NodeName: "n2", SnapName: "blank"},
+		c.ExpectActionableError("POST", clustertest.BackupsPath, v1.BackupCreate{
+			RscName:  "data",
+			NodeName: "n2",
+			SnapName: "blank",
+		},
 			"is not on node")
 		c.Node("n2").Stop()
 		time.Sleep(time.Minute) // simulated time
-		c.ExpectActionableError("POST", clustertest.BackupsPath, v1.BackupCreate{RscName: "data", NodeName: "n2"}, "not online")
+		c.ExpectActionableError("POST", clustertest.BackupsPath, v1.BackupCreate{
+			RscName:  "data",
+			NodeName: "n2",
+		}, "not online")
 
 		c.Must("PUT", clustertest.BackupsPath+"/schedule/often/enable", v1.BackupSchedule{GrpName: "plain"})
 		time.Sleep(3 * time.Minute) // simulated time

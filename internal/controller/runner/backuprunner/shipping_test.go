@@ -36,7 +36,8 @@ func awaitShipment(t *testing.T, c *clustertest.Cluster, snap string) v1.Backup 
 		}
 		time.Sleep(time.Second) // simulated time
 	}
-	t.Fatalf("the shipment of snapshot %s did not finish: %+v", snap, cluster.Get[v1.BackupList](c, "/v1/remotes/far/backups"))
+	t.Fatalf("the shipment of snapshot %s did not finish: %+v",
+		snap, cluster.Get[v1.BackupList](c, "/v1/remotes/far/backups"))
 	return v1.Backup{}
 }
 
@@ -59,7 +60,10 @@ func TestShipToAnotherCluster(t *testing.T) {
 		if left := cluster.Get[[]v1.Snapshot](dst, "/v1/view/snapshots"); len(left) != 0 {
 			t.Errorf("leftover snapshots: %+v", left)
 		}
-		if status, resp := src.Call("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: "copy"}); status >= 400 {
+		if status, resp := src.Call("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
+			SrcRscName: "aa",
+			DstRscName: "copy",
+		}); status >= 400 {
 			t.Fatalf("the second shipment returned %s", resp)
 		}
 		time.Sleep(time.Minute)
@@ -78,7 +82,10 @@ func TestShipmentAborted(t *testing.T) {
 		defer src.Close()
 		defer dst.Close()
 		src.Others["far.example.com"] = nil
-		snap := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: "copy"})[0].ObjRefs["Snapshot"]
+		snap := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
+			SrcRscName: "aa",
+			DstRscName: "copy",
+		})[0].ObjRefs["Snapshot"]
 		time.Sleep(10 * time.Second)
 		src.Must("POST", "/v1/remotes/far/backups/abort", v1.BackupAbort{RscName: "aa"})
 		if b := awaitShipment(t, src, snap); b.Success || !strings.Contains(b.FailMessages, "aborted") {
@@ -110,7 +117,11 @@ func TestShipEncrypted(t *testing.T) {
 		}
 		src.Others = map[string]*cluster.Cluster{"far.example.com": dst.Cluster}
 		src.Must("POST", "/v1/remotes/linstor", v1.LinstorRemote{RemoteName: "far", URL: "far.example.com"})
-		rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "web", SrcNodeName: "n1", DstRscName: "copy"})
+		rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
+			SrcRscName:  "web",
+			SrcNodeName: "n1",
+			DstRscName:  "copy",
+		})
 		if b := awaitShipment(t, src, rcs[0].ObjRefs["Snapshot"]); !b.Success {
 			t.Fatalf("shipping: %+v", b)
 		}
@@ -128,8 +139,17 @@ func TestShipBySchedule(t *testing.T) {
 		defer src.Close()
 		defer dst.Close()
 		one := int32(1)
-		src.Must("POST", "/v1/schedules", v1.Schedule{ScheduleName: "often", FullCron: "0 */1 * * *", IncCron: "*/10 * * * *", KeepRemote: &one, KeepLocal: &one})
-		src.Must("PUT", "/v1/remotes/far/backups/schedule/often/enable", v1.BackupSchedule{RscName: "aa", DstRscName: "copy"})
+		src.Must("POST", "/v1/schedules", v1.Schedule{
+			ScheduleName: "often",
+			FullCron:     "0 */1 * * *",
+			IncCron:      "*/10 * * * *",
+			KeepRemote:   &one,
+			KeepLocal:    &one,
+		})
+		src.Must("PUT", "/v1/remotes/far/backups/schedule/often/enable", v1.BackupSchedule{
+			RscName:    "aa",
+			DstRscName: "copy",
+		})
 		snapshots := func() (full, all []string) {
 			for _, s := range cluster.Get[[]v1.Snapshot](dst, "/v1/view/snapshots?resources=copy") {
 				if all = append(all, s.Name); s.Props["BackupShipping/Target/BaseSnapshot"] == "" {
@@ -143,9 +163,11 @@ func TestShipBySchedule(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		full, all := snapshots()
 		if len(full) != 1 || len(all) != 4 {
-			t.Fatalf("the other cluster has snapshots %v, of which %v are full: %+v", all, full, cluster.Get[v1.BackupList](src, "/v1/remotes/far/backups"))
+			t.Fatalf("the other cluster has snapshots %v, of which %v are full: %+v",
+				all, full, cluster.Get[v1.BackupList](src, "/v1/remotes/far/backups"))
 		}
-		dst.Must("POST", "/v1/resource-definitions/copy/snapshot-restore-resource/"+all[len(all)-1], dst.NewRestoreTarget("back"))
+		dst.Must("POST", "/v1/resource-definitions/copy/snapshot-restore-resource/"+all[len(all)-1],
+			dst.NewRestoreTarget("back"))
 		time.Sleep(time.Minute)
 		res := cluster.Get[[]v1.ResourceWithVolumes](dst, "/v1/view/resources?resources=back")
 		if len(res) == 0 {
@@ -201,7 +223,11 @@ func TestShipWithLinstorProtocol(t *testing.T) {
 		}
 		// LINSTOR receives into an empty volume, so an incremental shipment would lose data.
 		for range 2 {
-			rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{SrcRscName: "aa", DstRscName: "kept", DownloadOnly: true})
+			rcs := src.Must("POST", "/v1/remotes/far/backups/ship", v1.BackupShip{
+				SrcRscName:   "aa",
+				DstRscName:   "kept",
+				DownloadOnly: true,
+			})
 			if b := awaitShipment(t, src, rcs[0].ObjRefs["Snapshot"]); !b.Success || b.BasedOnID != "" {
 				t.Errorf("download-only shipment = %+v", b)
 			}

@@ -131,7 +131,11 @@ func (r *Runner) sendFiles(ctx context.Context, name, session string, peer link.
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	resp, err := peer.Files(ctx, wire.FilesRequest{Fence: r.cfg.Fence(), Files: files, Ceded: targetFilePaths(r.cfg.Engine.World())})
+	resp, err := peer.Files(ctx, wire.FilesRequest{
+		Fence: r.cfg.Fence(),
+		Files: files,
+		Ceded: targetFilePaths(r.cfg.Engine.World()),
+	})
 	problems := map[string]string{}
 	for path, s := range resp.Files {
 		if s.Problem != "" {
@@ -182,13 +186,19 @@ func (r *Runner) warnings(w *model.World, wanted map[string][]wire.ExternalFile)
 	defer r.mu.Unlock()
 	var out []v1.ApiCallRc
 	warn := func(code v1.Code, name, path, reason, fix string) {
-		out = append(out, v1.ApiCallRc{RetCode: code, Message: "The external file '" + path + "' is not up to date on node '" + name + "'.",
-			Cause: reason, Correction: fix, ObjRefs: map[string]string{"Node": name, "ExtFile": path}})
+		out = append(out, v1.ApiCallRc{
+			RetCode:    code,
+			Message:    "The external file '" + path + "' is not up to date on node '" + name + "'.",
+			Cause:      reason,
+			Correction: fix,
+			ObjRefs:    map[string]string{"Node": name, "ExtFile": path},
+		})
 	}
 	for n := range w.Nodes.All {
 		if _, online := r.cfg.Peer(n.Name); !online {
 			for _, f := range wanted[model.Key(n.Name)] {
-				warn(v1.WarnNotConnected, n.Name, f.Path, "the satellite is not connected", "The file is deployed when the satellite reconnects.")
+				warn(v1.WarnNotConnected, n.Name, f.Path, "the satellite is not connected",
+					"The file is deployed when the satellite reconnects.")
 			}
 			continue
 		}
@@ -197,7 +207,8 @@ func (r *Runner) warnings(w *model.World, wanted map[string][]wire.ExternalFile)
 			continue
 		}
 		for _, path := range slices.Sorted(maps.Keys(state.problems)) {
-			warn(v1.WarnInvalidConfig, n.Name, path, state.problems[path], "Fix the problem; the satellite retries every minute.")
+			warn(v1.WarnInvalidConfig, n.Name, path, state.problems[path],
+				"Fix the problem; the satellite retries every minute.")
 		}
 	}
 	return out
@@ -207,6 +218,10 @@ func (r *Runner) warnings(w *model.World, wanted map[string][]wire.ExternalFile)
 func (r *Runner) Inspect(ctx context.Context, peer link.Peer, f wire.ExternalFile) (wire.FileState, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	resp, err := peer.Files(ctx, wire.FilesRequest{Fence: r.cfg.Fence(), Files: []wire.ExternalFile{f}, CheckOnly: true})
+	resp, err := peer.Files(ctx, wire.FilesRequest{
+		Fence:     r.cfg.Fence(),
+		Files:     []wire.ExternalFile{f},
+		CheckOnly: true,
+	})
 	return resp.Files[f.Path], err
 }

@@ -18,12 +18,14 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-const diskBody = `{"iqn":"` + diskTarget + `","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":65536}]}`
+const diskBody = `{"iqn":"` + diskTarget +
+	`","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":65536}]}`
 
 // expectTargetRejected sends a gateway request that must fail with an error that contains want.
 func (c *gatewayCluster) expectTargetRejected(method, path, body, want string) {
 	c.t.Helper()
-	if status, _, text := c.target(method, path, body); status < http.StatusBadRequest || !strings.Contains(text, want) {
+	if status, _, text := c.target(method, path, body); status < http.StatusBadRequest ||
+		!strings.Contains(text, want) {
 		c.t.Errorf("%s %s returned %d, want an error that contains %q: %s", method, path, status, want, text)
 	}
 }
@@ -31,7 +33,9 @@ func (c *gatewayCluster) expectTargetRejected(method, path, body, want string) {
 // stubCommand installs a command on all nodes that always prints stdout.
 func (c *gatewayCluster) stubCommand(name, stdout string) {
 	for n := range c.Services {
-		c.Node(n).Machine.Register(name, func(*simhost.Machine, hostio.Cmd) hostio.Result { return hostio.Result{Stdout: []byte(stdout)} })
+		c.Node(n).Machine.Register(name, func(*simhost.Machine, hostio.Cmd) hostio.Result {
+			return hostio.Result{Stdout: []byte(stdout)}
+		})
 	}
 }
 
@@ -61,7 +65,8 @@ func TestTargetChecksOnNodes(t *testing.T) {
 		}
 		c.stubCommand("ip", "10.0.0.99 dev eth0")
 		c.Node("n2").Machine.Unlink("/usr/local/sbin/iptables")
-		if created := c.mustTarget("POST", "iscsi", diskBody); !strings.Contains(created.Status.Problems["n2"], "package iptables") {
+		if created := c.mustTarget("POST", "iscsi", diskBody); !strings.Contains(created.Status.Problems["n2"],
+			"package iptables") {
 			t.Errorf("the response does not report the package that is missing on n2: %+v", created.Status)
 		}
 		for _, endpoint := range []string{"/api/v2/health", "/v1/explain/resources/disk1"} {
@@ -112,7 +117,8 @@ func TestMultipleNFSTargets(t *testing.T) {
 		defer c.Close()
 		const rest = `"resource_group":"three","volumes":[{"number":1,"size_kib":65536}]}`
 		const second = `{"name":"mail","service_ip":"10.0.0.97/24",` + rest
-		node := c.mustTarget("POST", "nfs", `{"name":"home","service_ips":["10.0.0.95/24","10.0.0.96/24"],`+rest).Status.Primary
+		node := c.mustTarget("POST", "nfs", `{"name":"home","service_ips":["10.0.0.95/24","10.0.0.96/24"],`+rest).
+			Status.Primary
 		if got := c.Services[node].Params("service_ip1_home")["ip"]; got != "10.0.0.96" {
 			t.Errorf("second service IP = %q", got)
 		}
@@ -123,7 +129,8 @@ func TestMultipleNFSTargets(t *testing.T) {
 		c.mustTarget("POST", "nfs/home/stop", "")
 		c.mustTarget("PUT", "nfs/home", `{"implementation":"ganesha"}`)
 		c.mustTarget("POST", "nfs/home/start", "")
-		if created := c.mustTarget("POST", "nfs", second); created.Implementation != "ganesha" || created.Status.Service != "Started" {
+		if created := c.mustTarget("POST", "nfs", second); created.Implementation != "ganesha" ||
+			created.Status.Service != "Started" {
 			t.Errorf("second target = %+v", created)
 		}
 	})
@@ -137,7 +144,8 @@ func TestTargetRevertAndAdopt(t *testing.T) {
 		defer c.Close()
 		const endpoint, file = "iscsi/" + diskTarget, gatewayconf.Dir + "linstor-gateway-iscsi-disk1.toml"
 		putFile := func(name, text string) {
-			c.Must("PUT", "/v1/files/"+url.PathEscape(name), v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(text))})
+			c.Must("PUT", "/v1/files/"+url.PathEscape(name),
+				v1.ExternalFile{Content: base64.StdEncoding.EncodeToString([]byte(text))})
 			time.Sleep(5 * time.Second) // simulated time
 		}
 		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
@@ -158,13 +166,15 @@ func TestTargetRevertAndAdopt(t *testing.T) {
 		}
 		putFile(file, strings.ReplaceAll(text, gatewayconf.SerialOf(diskTarget, 1), "0ldser1a1"))
 		putFile(gatewayconf.Dir+"linstor-gateway-iscsi-broken.toml", "[[promoter")
-		if _, _, list := c.target("GET", "iscsi", ""); !strings.Contains(list, diskTarget) || !strings.Contains(list, "iscsi-broken.toml") {
+		if _, _, list := c.target("GET", "iscsi", ""); !strings.Contains(list, diskTarget) ||
+			!strings.Contains(list, "iscsi-broken.toml") {
 			t.Errorf("target list = %s", list)
 		}
 		before := len(c.stoppedAgents(node))
 		c.mustTarget("PUT", endpoint+"/2", `{"size_kib":65536}`)
 		time.Sleep(2 * time.Minute) // simulated time
-		if got := c.stoppedAgents(node)[before:]; len(got) > 0 || c.Services[node].Params("lu1_disk1")["scsi_sn"] != "0ldser1a1" {
+		if got := c.stoppedAgents(node)[before:]; len(got) > 0 ||
+			c.Services[node].Params("lu1_disk1")["scsi_sn"] != "0ldser1a1" {
 			t.Errorf("the adoption stopped %v; logical unit parameters = %v", got, c.Services[node].Params("lu1_disk1"))
 		}
 		if policy() != "suspend-io" {

@@ -22,7 +22,9 @@ const checkTimeout = 15 * time.Second
 
 // runChecks sends the same checks to several nodes in parallel. Nodes that do not respond are omitted from
 // the result.
-func (g *Runner) runChecks(ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck) map[string]wire.ServicesResponse {
+func (g *Runner) runChecks(
+	ctx context.Context, nodes []string, checks map[string]wire.ServiceCheck,
+) map[string]wire.ServicesResponse {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -62,10 +64,12 @@ func (g *Runner) Check(ctx context.Context, next *model.World, kind model.Target
 		case t.Deleting != nil && len(found.Clients) > 0:
 			return apierror.New(v1.FailInUse, "The %s is in use.", gateway.DisplayName(kind, id)).
 				Because("clients are connected from %s", strings.Join(found.Clients, ", ")).
-				Fix("Disconnect the clients first. To disconnect them forcibly, stop the target or delete it with --disconnect (?force=true).")
+				Fix("Disconnect the clients first. To disconnect them forcibly, " +
+					"stop the target or delete it with --disconnect (?force=true).")
 		case len(found.InUse) > 0:
 			return apierror.New(v1.FailInvalidRequest, "The service address %s is in use.", found.InUse[0]).
-				Because("node '%s' received a reply from a host with this address", name).Fix("Specify an unused address.")
+				Because("node '%s' received a reply from a host with this address", name).
+				Fix("Specify an unused address.")
 		case found.Missing != "":
 			missing = append(missing, "on node '"+name+"': "+found.Missing)
 		}
@@ -74,14 +78,16 @@ func (g *Runner) Check(ctx context.Context, next *model.World, kind model.Target
 		return nil
 	}
 	return apierror.New(v1.FailInvalidRequest, "No node can serve the %s.", gateway.DisplayName(kind, id)).
-		Because("%s", strings.Join(missing, "; ")).Fix("Fix the problem and run the command again; nothing was changed.")
+		Because("%s", strings.Join(missing, "; ")).
+		Fix("Fix the problem and run the command again; nothing was changed.")
 }
 
 // newAddresses returns the IP addresses of a changed target that it does not hold yet.
 func (g *Runner) newAddresses(t *model.Target) (out []string) {
 	var held []string
 	w := g.cfg.Engine.World()
-	if old, err := gateway.Find(w, t.Kind, t.ID); err == nil && (!old.Stopped || gateway.ActiveNode(w, old.Target) != "") {
+	if old, err := gateway.Find(w, t.Kind, t.ID); err == nil &&
+		(!old.Stopped || gateway.ActiveNode(w, old.Target) != "") {
 		held = old.Addresses
 	}
 	for _, cidr := range t.Addresses {
@@ -96,8 +102,12 @@ func (g *Runner) newAddresses(t *model.Target) (out []string) {
 // Health reports, for every node with a satellite, which kinds of targets it can serve.
 func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 	checks := map[string]wire.ServiceCheck{}
-	for server, t := range map[string]model.Target{"iscsi": {Kind: model.TargetISCSI}, "nvme-of": {Kind: model.TargetNVMe},
-		"nfs": {Kind: model.TargetNFS}, "nfs-ganesha": {Kind: model.TargetNFS, Implementation: gatewayconf.Ganesha}} {
+	for server, t := range map[string]model.Target{
+		"iscsi":       {Kind: model.TargetISCSI},
+		"nvme-of":     {Kind: model.TargetNVMe},
+		"nfs":         {Kind: model.TargetNFS},
+		"nfs-ganesha": {Kind: model.TargetNFS, Implementation: gatewayconf.Ganesha},
+	} {
 		t.Addresses, t.Volumes = []string{""}, []model.TargetVolume{{Number: 1}}
 		checks[server] = wire.ServiceCheck{Entries: gatewayconf.Entries(&t)}
 	}
@@ -114,7 +124,11 @@ func (g *Runner) Health(ctx context.Context) []v1.GatewayHealth {
 			if !responded {
 				found.Missing = "the satellite does not respond; see 'node list'"
 			}
-			out = append(out, v1.GatewayHealth{Node: name, Server: server, Problem: cmp.Or(found.Missing, g.drbdUnsupportedReason(name))})
+			out = append(out, v1.GatewayHealth{
+				Node:    name,
+				Server:  server,
+				Problem: cmp.Or(found.Missing, g.drbdUnsupportedReason(name)),
+			})
 		}
 	}
 	return out

@@ -77,7 +77,8 @@ func TestISCSITarget(t *testing.T) {
 		if got := c.Services[node].Params("target_disk1")["incoming_password"]; got != "secret12chars" {
 			t.Errorf("incoming_password = %q", got)
 		}
-		if _, _, text := c.target("GET", "iscsi", ""); !strings.Contains(text, diskTarget) || strings.Contains(text, "secret12chars") {
+		if _, _, text := c.target("GET", "iscsi", ""); !strings.Contains(text, diskTarget) ||
+			strings.Contains(text, "secret12chars") {
 			t.Errorf("target list = %s", text)
 		}
 		c.StopPromoter(node)
@@ -105,7 +106,8 @@ func TestISCSITarget(t *testing.T) {
 		moved := c.mustTarget("GET", "iscsi/"+diskTarget, "")
 		primary := moved.Status.Primary
 		failedOver := primary != "" && primary != node
-		if !failedOver || c.Services[primary].Params("lu1_disk1")["scsi_sn"] != serial || moved.Volumes[1].SizeKiB != 2097152 {
+		if !failedOver || c.Services[primary].Params("lu1_disk1")["scsi_sn"] != serial ||
+			moved.Volumes[1].SizeKiB != 2097152 {
 			t.Errorf("target after %s lost power = %+v, %+v", node, moved, moved.Status)
 		}
 		c.StopPromoter(node)
@@ -121,7 +123,8 @@ func TestISCSITarget(t *testing.T) {
 		c.mustTarget("DELETE", "iscsi/"+diskTarget, "")
 		for n, s := range c.Services {
 			if got := s.Running(); len(got) > 0 || len(c.Node(n).DRBD.Running()) > 0 {
-				t.Errorf("after the deletion, %s runs services %v and DRBD resources %v", n, got, c.Node(n).DRBD.Running())
+				t.Errorf("after the deletion, %s runs services %v and DRBD resources %v",
+					n, got, c.Node(n).DRBD.Running())
 			}
 		}
 		if c.World().Definitions.Len() > 0 || c.World().Targets.Len() > 0 {
@@ -136,38 +139,58 @@ func TestInvalidTargets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		c.mustTarget("POST", "nvme-of", `{"nqn":"example:nvme:disk2","service_ip":"10.0.0.90/24","resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`)
+		c.mustTarget("POST", "nvme-of",
+			`{"nqn":"example:nvme:disk2","service_ip":"10.0.0.90/24","resource_group":"three","volumes":[{"number":1,`+
+				`"size_kib":1048576}]}`)
 		volumes := `"volumes":[{"number":1,"size_kib":1048576}]`
 		for body, want := range map[string]string{
-			`{"service_ips":["10.0.0.91/24"],` + volumes + `}`:                                                                                     "iqn",
-			`{"iqn":"iqn.2026-01.com.example:--x","service_ips":["10.0.0.91/24"],` + volumes + `}`:                                                 "iqn",
-			`{"iqn":"` + diskTarget + `",` + volumes + `}`:                                                                                         "service_ips",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.90/24"],` + volumes + `}`:                                                          "example:nvme:disk2",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.1/24"],` + volumes + `}`:                                                           "node 'n1'",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"username":"u","password":"$(id)",` + volumes + `}`:                        "password",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"allowed_initiators":["a b"],` + volumes + `}`:                             "allowed_initiators",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"volumes":[{"number":1,"size_kib":1048576},{"number":1,"size_kib":4096}]}`: "number 1",
-			`{"iqn":"iqn.2026-01.com.example:disk2","service_ips":["10.0.0.91/24"],` + volumes + `}`:                                               "disk2",
-			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"volumes":[{"number":1,"size_kib":1099511627776}]}`:                        "",
+			`{"service_ips":["10.0.0.91/24"],` + volumes +
+				`}`: "iqn",
+			`{"iqn":"iqn.2026-01.com.example:--x","service_ips":["10.0.0.91/24"],` + volumes +
+				`}`: "iqn",
+			`{"iqn":"` + diskTarget + `",` + volumes +
+				`}`: "service_ips",
+			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.90/24"],` + volumes +
+				`}`: "example:nvme:disk2",
+			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.1/24"],` + volumes +
+				`}`: "node 'n1'",
+			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"username":"u","password":"$(id)",` + volumes +
+				`}`: "password",
+			`{"iqn":"` + diskTarget + `","service_ips":["10.0.0.91/24"],"allowed_initiators":["a b"],` + volumes +
+				`}`: "allowed_initiators",
+			`{"iqn":"` + diskTarget +
+				`","service_ips":["10.0.0.91/24"],"volumes":[{"number":1,"size_kib":1048576},{"number":1,` +
+				`"size_kib":4096}]}`: "number 1",
+			`{"iqn":"iqn.2026-01.com.example:disk2","service_ips":["10.0.0.91/24"],` + volumes +
+				`}`: "disk2",
+			`{"iqn":"` + diskTarget +
+				`","service_ips":["10.0.0.91/24"],"volumes":[{"number":1,"size_kib":1099511627776}]}`: "",
 		} {
 			status, _, text := c.target("POST", "iscsi", body)
-			if status != http.StatusBadRequest || !strings.Contains(text, want) || !strings.Contains(text, `"code":"Bad Request"`) {
+			if status != http.StatusBadRequest || !strings.Contains(text, want) ||
+				!strings.Contains(text, `"code":"Bad Request"`) {
 				t.Errorf("%s\nreturned %d: %s", body, status, text)
 			}
 		}
 		// On all nodes, the path is occupied by a file that Holdfast did not write.
 		const foreign = "/etc/drbd-reactor.d/linstor-gateway-iscsi-disk1.toml"
 		for n := range c.Services {
-			if err := c.Node(n).Machine.WriteFile(t.Context(), hostio.File{Path: foreign, Data: []byte("# foreign\n")}); err != nil {
+			if err := c.Node(n).Machine.WriteFile(t.Context(), hostio.File{
+				Path: foreign,
+				Data: []byte("# foreign\n"),
+			}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		status, _, text := c.target("POST", "iscsi", `{"iqn":"`+diskTarget+`","service_ips":["10.0.0.91/24"],"resource_group":"three",`+volumes+`}`)
-		if status != http.StatusBadRequest || !strings.Contains(text, "not written by Holdfast") || !strings.Contains(text, "the new target was removed") {
+		status, _, text := c.target("POST", "iscsi",
+			`{"iqn":"`+diskTarget+`","service_ips":["10.0.0.91/24"],"resource_group":"three",`+volumes+`}`)
+		if status != http.StatusBadRequest || !strings.Contains(text, "not written by Holdfast") ||
+			!strings.Contains(text, "the new target was removed") {
 			t.Errorf("with foreign files, the request returned %d: %s", status, text)
 		}
 		for n := range c.Services {
-			if data, err := c.Node(n).Machine.ReadFile(t.Context(), foreign); err != nil || string(data) != "# foreign\n" {
+			if data, err := c.Node(n).Machine.ReadFile(t.Context(), foreign); err != nil ||
+				string(data) != "# foreign\n" {
 				t.Errorf("file on %s = %q, %v", n, data, err)
 			}
 		}
@@ -185,7 +208,8 @@ func TestTargetsWithSamePortID(t *testing.T) {
 		defer c.Close()
 		const rest = `"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
 		c.mustTarget("POST", "nvme-of", `{"nqn":"example:nvme:disk234","service_ip":"10.0.0.90/24",`+rest)
-		if status, _, text := c.target("POST", "nvme-of", `{"nqn":"example:nvme:disk373","service_ip":"10.0.0.91/24",`+rest); status != http.StatusBadRequest || !strings.Contains(text, "port ID") {
+		if status, _, text := c.target("POST", "nvme-of", `{"nqn":"example:nvme:disk373","service_ip":"10.0.0.91/24",`+
+			rest); status != http.StatusBadRequest || !strings.Contains(text, "port ID") {
 			t.Errorf("creating the second target returned %d: %s", status, text)
 		}
 	})
@@ -199,7 +223,10 @@ func TestNFSTarget(t *testing.T) {
 		created := c.mustTarget("POST", "nfs", `{"name":"files","service_ip":"10.0.0.95/24","allowed_ips":["10.0.0.0/24"],"resource_group":"three",
 			"volumes":[{"number":1,"size_kib":1048576,"export_path":"/a","file_system_root_owner":{"User":"root","Group":"root"}},{"number":2,"size_kib":1048576,"export_path":"/b","file_system":"xfs"}]}`)
 		node := created.Status.Primary
-		for name, want := range map[string]string{"export_1_0_files": "/srv/gateway-exports/files/a", "fs_2_files": "/srv/gateway-exports/files/b"} {
+		for name, want := range map[string]string{
+			"export_1_0_files": "/srv/gateway-exports/files/a",
+			"fs_2_files":       "/srv/gateway-exports/files/b",
+		} {
 			if got := c.Services[node].Params(name)["directory"]; got != want {
 				t.Errorf("directory of %s = %q, want %q", name, got, want)
 			}
@@ -220,7 +247,8 @@ func TestTargetIsProtected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newGatewayCluster(t)
 		defer c.Close()
-		body := `{"iqn":"` + diskTarget + `","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
+		body := `{"iqn":"` + diskTarget +
+			`","service_ips":["10.0.0.99/24"],"resource_group":"three","volumes":[{"number":1,"size_kib":1048576}]}`
 		c.mustTarget("POST", "iscsi", body)
 		c.mustTarget("POST", "iscsi", body)
 		for _, s := range c.Services {
@@ -228,23 +256,35 @@ func TestTargetIsProtected(t *testing.T) {
 			s.Kill("lu1_disk1")
 		}
 		time.Sleep(2 * time.Minute) // simulated time
-		const path, twoPrimaries = "/api/v2/iscsi/" + diskTarget, `{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`
+		const path, twoPrimaries = "/api/v2/iscsi/" + diskTarget,
+			`{"override_props":{"DrbdOptions/Net/allow-two-primaries":"yes"}}`
 		for _, call := range [][4]string{
 			{"POST", "/api/v2/iscsi", body, "is not being served"},
 			{"POST", "/api/v2/iscsi", strings.Replace(body, "1048576", "2097152", 1), "exists"},
-			{"PUT", "/v1/resource-definitions/disk1", `{"override_props":{"DrbdOptions/Resource/quorum":"off"}}`, "quorum off"},
+			{"PUT", "/v1/resource-definitions/disk1", `{"override_props":{"DrbdOptions/Resource/quorum":"off"}}`,
+				"quorum off"},
 			{"PUT", "/v1/resource-groups/three", twoPrimaries, "allow-two-primaries yes"},
-			{"PUT", "/v1/resource-definitions/disk1/resource-connections/n1/n3", twoPrimaries, "allow-two-primaries yes"},
+			{"PUT", "/v1/resource-definitions/disk1/resource-connections/n1/n3", twoPrimaries,
+				"allow-two-primaries yes"},
 			{"PUT", "/v1/node-connections/n2/n3", twoPrimaries, "allow-two-primaries yes"},
-			{"POST", "/api/v2/nfs", `{"name":"files","service_ip":"10.0.0.95/24","volumes":[{"number":1,"size_kib":1048576,"export_path":"/` + strings.Repeat("a", 256) + `"}]}`, "too long"},
-			{"POST", "/api/v2/nfs", `{"name":"files","service_ip":"10.0.0.95/24","implementation":"ganesha","allowed_ips":["10.0.0.0/24","::/0"]}`, "Field 'allowed_ips'"},
+			{
+				"POST", "/api/v2/nfs",
+				`{"name":"files","service_ip":"10.0.0.95/24","volumes":[{"number":1,"size_kib":1048576,` +
+					`"export_path":"/` + strings.Repeat("a", 256) + `"}]}`, "too long",
+			},
+			{
+				"POST", "/api/v2/nfs",
+				`{"name":"files","service_ip":"10.0.0.95/24","implementation":"ganesha","allowed_ips":["10.0.0.0/24",` +
+					`"::/0"]}`, "Field 'allowed_ips'",
+			},
 			{"DELETE", "/v1/resource-definitions/disk1/volume-definitions/1", `{}`, "belongs to a target"},
 			{"PUT", path, `{"service_ips":["10.0.0.255/24"]}`, "not a valid service address"},
 			{"PUT", path, `{"service_ips":["10.0.0.0/24"]}`, "not a valid service address"},
 			{"PUT", path, `{"service_ips":["10.0.0.99/1"]}`, "not a valid service address"},
 			{"PUT", path, `{"username":"u","password":"NULL12345678"}`, "Field 'password'"},
 		} {
-			if status, text := c.Call(call[0], call[1], json.RawMessage(call[2])); status < http.StatusBadRequest || !strings.Contains(string(text), call[3]) {
+			if status, text := c.Call(call[0], call[1], json.RawMessage(call[2])); status < http.StatusBadRequest ||
+				!strings.Contains(string(text), call[3]) {
 				t.Errorf("%v returned %d: %s", call, status, text)
 			}
 		}

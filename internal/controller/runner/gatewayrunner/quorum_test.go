@@ -105,7 +105,8 @@ func TestFenceRecreatesStaleConnections(t *testing.T) {
 		node := c.mustTarget("POST", "iscsi", diskBody).Status.Primary
 		var commands []string
 		c.serveOn(node, func(command string) {
-			if strings.Contains(command, "--force") || strings.Contains(command, "del-peer") || strings.Contains(command, "adjust") {
+			if strings.Contains(command, "--force") || strings.Contains(command, "del-peer") ||
+				strings.Contains(command, "adjust") {
 				commands = append(commands, command)
 			}
 		})

@@ -137,7 +137,11 @@ func request(w *model.World, name string) (req wire.ServicesRequest) {
 		case remove:
 			req.Remove = append(req.Remove, gatewayconf.Path(t))
 		case text != "":
-			req.Files = append(req.Files, wire.ServiceFile{Path: gatewayconf.Path(t), Text: text, ExportedKiB: gateway.ExportedKiB(w, t)})
+			req.Files = append(req.Files, wire.ServiceFile{
+				Path:        gatewayconf.Path(t),
+				Text:        text,
+				ExportedKiB: gateway.ExportedKiB(w, t),
+			})
 		}
 	}
 	return req
@@ -189,7 +193,9 @@ func connectionOf(w *model.World, node string) string {
 	return st.Host.Session + " " + st.Since.String()
 }
 
-func (g *Runner) sendRequest(ctx context.Context, n *node, name string, peer link.Peer, req wire.ServicesRequest, sum [32]byte) {
+func (g *Runner) sendRequest(
+	ctx context.Context, n *node, name string, peer link.Peer, req wire.ServicesRequest, sum [32]byte,
+) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req.Fence = g.cfg.Fence()
@@ -273,7 +279,8 @@ func (g *Runner) Problems(t *model.Target) map[string]string {
 		if reason := n.Problems[path]; reason != "" {
 			out[name] = reason
 		} else if n.lastErr != nil && placed {
-			out[name] = "the target could not be sent to its satellite, which may be older than the controller: " + n.lastErr.Error()
+			out[name] = "the target could not be sent to its satellite, which may be older than the controller: " +
+				n.lastErr.Error()
 		} else if missing := n.Local[path]; missing != "" && t.ShouldRun() {
 			out[name] = missing + " is not running yet; see the satellite log: journalctl -u holdfast-satellite"
 		}

@@ -60,13 +60,15 @@ func (g *Runner) unsettledError(t *model.Target, cause string) error {
 		state = "has not stopped yet"
 	}
 	if activeNode := gateway.ActiveNode(g.cfg.Engine.World(), t); activeNode != "" && !t.ShouldRun() {
-		cause += "; node '" + activeNode + "' still uses its resource; the satellite log on that node shows which service does not stop"
+		cause += "; node '" + activeNode +
+			"' still uses its resource; the satellite log on that node shows which service does not stop"
 	}
 	problems := g.Problems(t)
 	for _, n := range sortedNodes(problems) {
 		cause += "; on node '" + n + "': " + strings.TrimSuffix(problems[n], ".")
 	}
-	return apierror.New(v1.FailUnknownError, "The %s %s.", gateway.DisplayName(t.Kind, t.ID), state).Because("%s", cause).
+	return apierror.New(v1.FailUnknownError, "The %s %s.", gateway.DisplayName(t.Kind, t.ID), state).
+		Because("%s", cause).
 		Fix("Fix the problem; the nodes keep retrying.").WithStatus(500)
 }
 

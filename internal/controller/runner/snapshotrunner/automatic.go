@@ -59,7 +59,10 @@ func (t *Taker) takeAutomatic(ctx context.Context, name string) error {
 		return err
 	}
 	var deleted []string
-	_, err = t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error { deleted = snapshot.RecordTaken(tx, name); return nil })
+	_, err = t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error {
+		deleted = snapshot.RecordTaken(tx, name)
+		return nil
+	})
 	if len(deleted) > 0 {
 		t.cfg.Log.Info("deleted expired automatic snapshots", "res", name, "snapshots", deleted)
 	}
@@ -73,7 +76,10 @@ func (t *Taker) recordMissed(ctx context.Context, name string, err error) {
 	if f, ok := apierror.As(err); ok {
 		reason = strings.TrimSuffix(f.Message, ".") + ": " + f.Cause
 	}
-	if _, err := t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error { snapshot.RecordMissed(tx, name, reason); return nil }); err != nil && ctx.Err() == nil {
+	if _, err := t.cfg.Engine.Do(ctx, "automatic snapshot", func(tx *model.Tx) error {
+		snapshot.RecordMissed(tx, name, reason)
+		return nil
+	}); err != nil && ctx.Err() == nil {
 		t.cfg.Log.Error("cannot record the failure of an automatic snapshot", "res", name, "err", err)
 	}
 }

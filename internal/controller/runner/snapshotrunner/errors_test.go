@@ -33,13 +33,33 @@ func TestSnapshotErrors(t *testing.T) {
 			wantErr      []string
 		}{
 			{"duplicate name", nil, "POST", aa + "/snapshots", v1.Snapshot{Name: "S1"}, []string{"already exists"}},
-			{"pool without snapshot support", nil, "POST", "/v1/resource-definitions/thick/snapshots", v1.Snapshot{Name: "s2"}, []string{"kind LVM, which does not support snapshots", "LVM_THIN"}},
+			{"pool without snapshot support", nil, "POST", "/v1/resource-definitions/thick/snapshots",
+				v1.Snapshot{Name: "s2"}, []string{"kind LVM, which does not support snapshots", "LVM_THIN"}},
 			{"one of several pools without snapshot support", nil, "POST", "/v1/actions/snapshot/multi",
-				v1.CreateMultiSnapshotRequest{Snapshots: []v1.Snapshot{{Name: "s2", ResourceName: "aa"}, {Name: "s2", ResourceName: "thick"}}}, []string{"does not support snapshots"}},
-			{"delete the source of a running clone", func() { startFakeClone(t, c, "aa", "s1") }, "DELETE", aa, nil, []string{"'copy' is being cloned from it"}},
-			{"rollback while in use", func() { c.HoldOpen("n3") }, "POST", aa + "/snapshot-rollback/s1", nil, []string{"in use on node 'n3'"}},
-			{"pool nearly full", func() { c.Node("n1").Machine.Fill("/pool", 1<<20); sleep() }, "POST", aa + "/snapshots", v1.Snapshot{Name: "s2", Nodes: []string{"n1"}}, []string{"100 % full", "Extend the pool"}},
-			{"node offline", func() { c.Node("n2").Cut(true); sleep() }, "POST", aa + "/snapshots", v1.Snapshot{Name: "s2", Nodes: []string{"n2"}}, []string{"node 'n2' is not online"}},
+				v1.CreateMultiSnapshotRequest{Snapshots: []v1.Snapshot{{
+					Name:         "s2",
+					ResourceName: "aa",
+				}, {Name: "s2", ResourceName: "thick"}}}, []string{"does not support snapshots"}},
+			{"delete the source of a running clone", func() {
+				startFakeClone(t, c, "aa", "s1")
+			}, "DELETE", aa, nil, []string{"'copy' is being cloned from it"}},
+			{"rollback while in use", func() {
+				c.HoldOpen("n3")
+			}, "POST", aa + "/snapshot-rollback/s1", nil, []string{"in use on node 'n3'"}},
+			{"pool nearly full", func() {
+				c.Node("n1").Machine.Fill("/pool", 1<<20)
+				sleep()
+			}, "POST", aa + "/snapshots", v1.Snapshot{
+				Name:  "s2",
+				Nodes: []string{"n1"},
+			}, []string{"100 % full", "Extend the pool"}},
+			{"node offline", func() {
+				c.Node("n2").Cut(true)
+				sleep()
+			}, "POST", aa + "/snapshots", v1.Snapshot{
+				Name:  "s2",
+				Nodes: []string{"n2"},
+			}, []string{"node 'n2' is not online"}},
 		} {
 			if tt.before != nil {
 				tt.before()
@@ -63,16 +83,23 @@ func createThickResource(t *testing.T, c *clustertest.Cluster, node string) {
 	}
 	c.Must("PUT", "/v1/nodes/"+node+"/reconnect", nil)
 	time.Sleep(time.Minute) // simulated time
-	c.Must("POST", "/v1/nodes/"+node+"/storage-pools", v1.StoragePool{StoragePoolName: "thick", ProviderKind: v1.ProviderKindLvm, Props: map[string]string{model.KeyPoolBacking: "vg"}})
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "thick"}})
-	c.Must("POST", "/v1/resource-definitions/thick/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
+	c.Must("POST", "/v1/nodes/"+node+"/storage-pools", v1.StoragePool{
+		StoragePoolName: "thick",
+		ProviderKind:    v1.ProviderKindLvm,
+		Props:           map[string]string{model.KeyPoolBacking: "vg"},
+	})
+	c.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "thick"}})
+	c.Must("POST", "/v1/resource-definitions/thick/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
 	c.Must("POST", "/v1/resource-definitions/thick/resources", []v1.ResourceCreate{clustertest.OnPool(node, "thick")})
 }
 
 // startFakeClone creates resource definition "copy" and marks it as being cloned from a snapshot.
 func startFakeClone(t *testing.T, c *clustertest.Cluster, source, snapshot string) {
 	t.Helper()
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "copy"}})
+	c.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "copy"}})
 	_, err := c.Controller().Engine().Do(context.Background(), "test", func(tx *model.Tx) error {
 		d, _ := tx.Definitions.Get("copy")
 		next := *d
@@ -100,11 +127,15 @@ func TestDiskFullWhileCopying(t *testing.T) {
 		c := clustertest.New(t)
 		full := false
 		c.Wire = func(n *cluster.Node, p link.Peer) link.Peer {
-			return clustertest.SnapshotHookPeer{Peer: p, Reject: func(wire.SnapshotPhase) error { return nil }, Observe: func(phase wire.SnapshotPhase) {
-				if full && phase == wire.SnapshotPrepare {
-					n.Machine.SetFaults(noSpace)
-				}
-			}}
+			return clustertest.SnapshotHookPeer{
+				Peer:   p,
+				Reject: func(wire.SnapshotPhase) error { return nil },
+				Observe: func(phase wire.SnapshotPhase) {
+					if full && phase == wire.SnapshotPrepare {
+						n.Machine.SetFaults(noSpace)
+					}
+				},
+			}
 		}
 		c.StartWithDRBD(2)
 		defer c.Close()
@@ -116,7 +147,8 @@ func TestDiskFullWhileCopying(t *testing.T) {
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		c.WriteData("n1", "before")
 		full = true
-		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "file system of the pool is full")
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"},
+			"file system of the pool is full")
 		full = false
 		for _, n := range []string{"n1", "n2"} {
 			c.Node(n).Machine.SetFaults(simhost.NoFaults{})
@@ -136,7 +168,8 @@ func TestUnreplicatedSnapshotSkipsNoDisk(t *testing.T) {
 		defer c.Close()
 		c.Node("n2").Cut(true)
 		time.Sleep(time.Minute) // simulated time
-		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"}, "'n2' is not online")
+		c.ExpectRejected("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1"},
+			"'n2' is not online")
 		c.Must("POST", "/v1/resource-definitions/data/snapshots", v1.Snapshot{Name: "s1", Nodes: []string{"n1"}})
 	})
 }

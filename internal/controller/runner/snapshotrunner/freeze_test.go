@@ -28,7 +28,9 @@ type cachingFileSystem struct {
 	frozen bool
 }
 
-func (f *cachingFileSystem) Freeze(_ context.Context, device string, _ time.Duration) (func(context.Context) error, error) {
+func (f *cachingFileSystem) Freeze(
+	_ context.Context, device string, _ time.Duration,
+) (func(context.Context) error, error) {
 	if f.failure != nil {
 		return nil, f.failure
 	}
@@ -59,12 +61,16 @@ func TestSnapshotFreezesFileSystems(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
-					return clustertest.SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {}, Reject: func(phase wire.SnapshotPhase) error {
-						if tt.controllerLost && phase != wire.SnapshotPrepare && phase != wire.SnapshotFreeze {
-							return context.Canceled
-						}
-						return nil
-					}}
+					return clustertest.SnapshotHookPeer{
+						Peer:    p,
+						Observe: func(wire.SnapshotPhase) {},
+						Reject: func(phase wire.SnapshotPhase) error {
+							if tt.controllerLost && phase != wire.SnapshotPrepare && phase != wire.SnapshotFreeze {
+								return context.Canceled
+							}
+							return nil
+						},
+					}
 				})
 				defer c.Close()
 				fs := &cachingFileSystem{c: c, failure: tt.failure}
@@ -74,18 +80,23 @@ func TestSnapshotFreezesFileSystems(t *testing.T) {
 				m := c.Node("n3").Machine
 				m.MakeDir("/proc")
 				version := "version: " + cmp.Or(tt.drbd, "9.2.18") + " (api:2/proto:118-123)\n"
-				if err := errors.Join(m.PlantData("/proc/drbd", []byte(version)), m.Hold(clustertest.DRBDDevice)); err != nil {
+				if err := errors.Join(m.PlantData("/proc/drbd", []byte(version)),
+					m.Hold(clustertest.DRBDDevice)); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Minute) // simulated time
 				if tt.property != "" {
-					c.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Snapshot/FreezeFileSystem": tt.property}})
+					c.Must("PUT", "/v1/resource-definitions/aa",
+						v1.ResourceDefinitionModify{
+							OverrideProps: map[string]string{"Snapshot/FreezeFileSystem": tt.property},
+						})
 				}
 				_, response := c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 				time.Sleep(3500 * time.Millisecond) // simulated time
 				fs.mu.Lock()
 				defer fs.mu.Unlock()
-				if got := c.SnapshotData("n1", "aa", "s1"); got != tt.data || fs.frozen || !strings.Contains(string(response), tt.response) {
+				if got := c.SnapshotData("n1", "aa", "s1"); got != tt.data || fs.frozen ||
+					!strings.Contains(string(response), tt.response) {
 					t.Errorf("the snapshot holds %q, frozen is %v, and the response is %s", got, fs.frozen, response)
 				}
 			})

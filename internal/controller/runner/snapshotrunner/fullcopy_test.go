@@ -86,7 +86,8 @@ func TestIncompleteSnapshotIsNotTakenAgain(t *testing.T) {
 		if got := c.SnapshotData("n1", "aa", "s1"); got != "before" {
 			t.Errorf("the snapshot holds %q", got)
 		}
-		if alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts; !slices.ContainsFunc(alerts, func(n v1.Alert) bool {
+		if alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").
+			Alerts; !slices.ContainsFunc(alerts, func(n v1.Alert) bool {
 			return strings.Contains(n.Message, "Snapshot s1")
 		}) {
 			t.Errorf("no alert names the snapshot: %+v", alerts)

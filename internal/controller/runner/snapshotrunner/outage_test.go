@@ -27,7 +27,9 @@ type outageStore struct {
 	until     time.Time
 }
 
-func (o *outageStore) Apply(ctx context.Context, lease store.Lease, base uint64, changes []store.Change) (uint64, error) {
+func (o *outageStore) Apply(
+	ctx context.Context, lease store.Lease, base uint64, changes []store.Change,
+) (uint64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.countdown--; o.countdown == 0 {
@@ -98,7 +100,7 @@ func unfinishedOperations(w *model.World) (out []string) {
 		}
 	}
 	for d := range w.Definitions.All {
-		if d.Rollback != nil || d.Clone != nil && d.Clone.Snapshot != "" {
+		if d.Rollback != nil || (d.Clone != nil && d.Clone.Snapshot != "") {
 			out = append(out, "resource "+d.Name)
 		}
 	}

@@ -36,7 +36,9 @@ func TestSnapshotPrepareTimeoutFollowsMaxPause(t *testing.T) {
 	} {
 		t.Run(maxPause, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer { return slowToPrepare{p} })
+				c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
+					return slowToPrepare{p}
+				})
 				defer c.Close()
 				props := map[string]string{"Snapshot/MaxPause": maxPause}
 				c.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{OverrideProps: props})

@@ -23,21 +23,30 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var suspended, taken, resumed atomic.Int32
 		c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
-			return clustertest.SnapshotHookPeer{Peer: p, Reject: func(wire.SnapshotPhase) error { return nil }, Observe: func(phase wire.SnapshotPhase) {
-				switch phase {
-				case wire.SnapshotSuspend:
-					suspended.Add(1)
-				case wire.SnapshotTake:
-					if taken.Add(1); suspended.Load() != 3 || resumed.Load() > 0 {
-						t.Errorf("a snapshot was taken while %d of 3 nodes had suspended I/O and %d had resumed it", suspended.Load(), resumed.Load())
+			return clustertest.SnapshotHookPeer{
+				Peer:   p,
+				Reject: func(wire.SnapshotPhase) error { return nil },
+				Observe: func(phase wire.SnapshotPhase) {
+					switch phase {
+					case wire.SnapshotSuspend:
+						suspended.Add(1)
+					case wire.SnapshotTake:
+						if taken.Add(1); suspended.Load() != 3 || resumed.Load() > 0 {
+							t.Errorf("a snapshot was taken while %d of 3 nodes had suspended I/O and %d had resumed it",
+								suspended.Load(), resumed.Load())
+						}
+					case wire.SnapshotResume:
+						resumed.Add(1)
 					}
-				case wire.SnapshotResume:
-					resumed.Add(1)
-				}
-			}}
+				},
+			}
 		})
 		defer c.Close()
-		c.Must("POST", "/v1/actions/snapshot/multi", v1.CreateMultiSnapshotRequest{Snapshots: []v1.Snapshot{{Name: "s1", ResourceName: "aa"}, {Name: "s1", ResourceName: "bb"}}})
+		c.Must("POST", "/v1/actions/snapshot/multi",
+			v1.CreateMultiSnapshotRequest{Snapshots: []v1.Snapshot{{
+				Name:         "s1",
+				ResourceName: "aa",
+			}, {Name: "s1", ResourceName: "bb"}}})
 		c.WriteData("n3", "after")
 		for _, n := range []string{"n1", "n2"} {
 			if got := c.SnapshotData(n, "aa", "s1"); got != "before" {
@@ -49,7 +58,8 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 			t.Fatalf("%d nodes resumed I/O; snapshots = %+v", resumed.Load(), list)
 		}
 		for _, s := range list {
-			if !slices.Equal(s.Flags, []string{"SUCCESSFUL"}) || !slices.Equal(s.Nodes, []string{"n1", "n2"}) || s.Snapshots[0].CreateTimestamp != s.Snapshots[1].CreateTimestamp {
+			if !slices.Equal(s.Flags, []string{"SUCCESSFUL"}) || !slices.Equal(s.Nodes, []string{"n1", "n2"}) ||
+				s.Snapshots[0].CreateTimestamp != s.Snapshots[1].CreateTimestamp {
 				t.Errorf("snapshot = %+v", s)
 			}
 		}
@@ -63,12 +73,16 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 		t.Run(string(phase), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.ForSnapshots(t, func(n *cluster.Node, p link.Peer) link.Peer {
-					return clustertest.SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {}, Reject: func(current wire.SnapshotPhase) error {
-						if n.Name == "n2" && current == phase {
-							return context.DeadlineExceeded
-						}
-						return nil
-					}}
+					return clustertest.SnapshotHookPeer{
+						Peer:    p,
+						Observe: func(wire.SnapshotPhase) {},
+						Reject: func(current wire.SnapshotPhase) error {
+							if n.Name == "n2" && current == phase {
+								return context.DeadlineExceeded
+							}
+							return nil
+						},
+					}
 				})
 				defer c.Close()
 				status, resp := c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
@@ -77,7 +91,8 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 				}
 				time.Sleep(time.Minute) // simulated time
 				c.WriteData("n3", "after")
-				if list := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(list) > 0 || c.SnapshotData("n1", "aa", "s1") != "" {
+				if list := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(list) > 0 ||
+					c.SnapshotData("n1", "aa", "s1") != "" {
 					t.Errorf("leftovers: snapshots %+v, data on n1 %q", list, c.SnapshotData("n1", "aa", "s1"))
 				}
 			})
@@ -92,15 +107,19 @@ func TestIOResumesWithoutController(t *testing.T) {
 		stuck := make(chan struct{})
 		var once atomic.Bool
 		c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
-			return clustertest.SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {}, Reject: func(current wire.SnapshotPhase) error {
-				if current == wire.SnapshotTake && once.CompareAndSwap(false, true) {
-					close(stuck)
-				}
-				if current == wire.SnapshotTake || current == wire.SnapshotResume || current == wire.SnapshotHold {
-					return context.Canceled
-				}
-				return nil
-			}}
+			return clustertest.SnapshotHookPeer{
+				Peer:    p,
+				Observe: func(wire.SnapshotPhase) {},
+				Reject: func(current wire.SnapshotPhase) error {
+					if current == wire.SnapshotTake && once.CompareAndSwap(false, true) {
+						close(stuck)
+					}
+					if current == wire.SnapshotTake || current == wire.SnapshotResume || current == wire.SnapshotHold {
+						return context.Canceled
+					}
+					return nil
+				},
+			}
 		})
 		defer c.Close()
 		go c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
@@ -116,15 +135,19 @@ func TestUnconfirmedSnapshotIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var unreachable atomic.Bool
 		c := clustertest.ForSnapshots(t, func(_ *cluster.Node, p link.Peer) link.Peer {
-			return clustertest.SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {}, Reject: func(current wire.SnapshotPhase) error {
-				if current == wire.SnapshotResume {
-					unreachable.Store(true)
-				}
-				if unreachable.Load() {
-					return context.DeadlineExceeded
-				}
-				return nil
-			}}
+			return clustertest.SnapshotHookPeer{
+				Peer:    p,
+				Observe: func(wire.SnapshotPhase) {},
+				Reject: func(current wire.SnapshotPhase) error {
+					if current == wire.SnapshotResume {
+						unreachable.Store(true)
+					}
+					if unreachable.Load() {
+						return context.DeadlineExceeded
+					}
+					return nil
+				},
+			}
 		})
 		defer c.Close()
 		c.Call("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
@@ -145,12 +168,16 @@ func TestUnconfirmedSnapshotIsRemoved(t *testing.T) {
 func TestSlowNodeDoesNotAbortSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.ForSnapshots(t, func(n *cluster.Node, p link.Peer) link.Peer {
-			return clustertest.SnapshotHookPeer{Peer: p, Observe: func(wire.SnapshotPhase) {}, Reject: func(current wire.SnapshotPhase) error {
-				if n.Name == "n2" && current == wire.SnapshotTake {
-					time.Sleep(5 * time.Second) // simulated time
-				}
-				return nil
-			}}
+			return clustertest.SnapshotHookPeer{
+				Peer:    p,
+				Observe: func(wire.SnapshotPhase) {},
+				Reject: func(current wire.SnapshotPhase) error {
+					if n.Name == "n2" && current == wire.SnapshotTake {
+						time.Sleep(5 * time.Second) // simulated time
+					}
+					return nil
+				},
+			}
 		})
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
@@ -181,7 +208,8 @@ func TestVanishedSnapshot(t *testing.T) {
 			return s
 		}
 		remove("n2")
-		if s := expectFlag("SUCCESSFUL"); len(s.Snapshots[0].Flags) > 0 || !slices.Equal(s.Snapshots[1].Flags, []string{"FAILED_DEPLOYMENT"}) {
+		if s := expectFlag("SUCCESSFUL"); len(s.Snapshots[0].Flags) > 0 ||
+			!slices.Equal(s.Snapshots[1].Flags, []string{"FAILED_DEPLOYMENT"}) {
 			t.Errorf("per-node snapshots = %+v", s.Snapshots)
 		}
 		alerts := cluster.Get[v1.ClusterStatus](c, "/v1/status").Alerts
@@ -208,11 +236,15 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 		writeDuringCopy := false
 		c := clustertest.New(t)
 		c.Wire = func(n *cluster.Node, p link.Peer) link.Peer {
-			return clustertest.SnapshotHookPeer{Peer: p, Reject: func(wire.SnapshotPhase) error { return nil }, Observe: func(current wire.SnapshotPhase) {
-				if writeDuringCopy && n.Name == "n2" && current == wire.SnapshotSuspend {
-					c.WriteData("n2", "in between")
-				}
-			}}
+			return clustertest.SnapshotHookPeer{
+				Peer:   p,
+				Reject: func(wire.SnapshotPhase) error { return nil },
+				Observe: func(current wire.SnapshotPhase) {
+					if writeDuringCopy && n.Name == "n2" && current == wire.SnapshotSuspend {
+						c.WriteData("n2", "in between")
+					}
+				},
+			}
 		}
 		c.StartWithDRBD(2)
 		defer c.Close()
@@ -235,13 +267,15 @@ func TestSnapshotsWithoutReflinks(t *testing.T) {
 			t.Errorf("the snapshots hold %q and %q", c.SnapshotData("n1", "aa", "s1"), c.SnapshotData("n2", "aa", "s1"))
 		}
 		writeDuringCopy = true
-		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"}, "was written to while it was being copied")
+		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"},
+			"was written to while it was being copied")
 		writeDuringCopy = false
 		if err := c.Node("n2").Machine.Hold(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // simulated time
-		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s3"}, "in use on node 'n2'", "reflink=1")
+		c.ExpectRejected("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s3"},
+			"in use on node 'n2'", "reflink=1")
 		if list := cluster.Get[[]v1.Snapshot](c, "/v1/view/snapshots"); len(list) != 1 {
 			t.Errorf("snapshots = %+v, want only s1", list)
 		}

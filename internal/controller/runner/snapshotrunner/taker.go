@@ -180,10 +180,12 @@ func maxPause(w *model.World, group string) time.Duration {
 func pauseExpiredError(waited, limit time.Duration) error {
 	f := apierror.New(v1.FailUnknownError, "The snapshot was not created.")
 	if waited < limit {
-		return f.Because("a node received no heartbeat from the controller for %s and resumed writes", heartbeatTimeout).Fix("Run the command again when the nodes are less busy.")
+		return f.Because("a node received no heartbeat from the controller for %s and resumed writes",
+			heartbeatTimeout).Fix("Run the command again when the nodes are less busy.")
 	}
 	return f.Because("taking all of its parts took more than %s, the limit for suspending writes", limit).
-		Fix("Run the command again when the nodes are less busy, or raise the limit with 'resource-definition set-property RESOURCE %s SECONDS'.", keyMaxPause)
+		Fix("Run the command again when the nodes are less busy, or raise the limit with 'resource-definition "+
+			"set-property RESOURCE %s SECONDS'.", keyMaxPause)
 }
 
 // prepare has the nodes plan their steps and copy the volumes that cannot share blocks with a snapshot.
@@ -198,8 +200,10 @@ func (t *Taker) prepare(ctx context.Context, group string, nodes map[string][]st
 	defer cancel()
 	prepared, err := t.runPhase(ctx, wire.SnapshotPrepare, group, nodes)
 	if f, ok := apierror.As(err); ok && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
-		return prepared, f.Because("node '%s' did not prepare it within %s; writes were not suspended", f.Refs["Node"], timeout).
-			Fix("Run the command again when the node is less busy, or raise %s; the preparation may take twice that time.", keyMaxPause)
+		return prepared, f.Because("node '%s' did not prepare it within %s; writes were not suspended",
+			f.Refs["Node"], timeout).
+			Fix("Run the command again when the node is less busy, or raise %s; "+
+				"the preparation may take twice that time.", keyMaxPause)
 	}
 	return prepared, err
 }
@@ -238,7 +242,11 @@ func (t *Taker) startHeartbeat(ctx context.Context, group string, nodes map[stri
 				case <-tick.C:
 				}
 				// A lost heartbeat is detected in the resume phase.
-				_, _ = t.send(ctx, node, wire.SnapshotRequest{Fence: t.cfg.Fence(), Group: group, Phase: wire.SnapshotHold})
+				_, _ = t.send(ctx, node, wire.SnapshotRequest{
+					Fence: t.cfg.Fence(),
+					Group: group,
+					Phase: wire.SnapshotHold,
+				})
 			}
 		})
 	}
@@ -249,14 +257,17 @@ func (t *Taker) startHeartbeat(ctx context.Context, group string, nodes map[stri
 func (t *Taker) awaitAcknowledged(ctx context.Context, group string) error {
 	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
-	err := t.cfg.Engine.Await(ctx, func(w *model.World) bool { return len(snapshotting.UnacknowledgedNodes(w, group)) == 0 })
+	err := t.cfg.Engine.Await(ctx, func(w *model.World) bool {
+		return len(snapshotting.UnacknowledgedNodes(w, group)) == 0
+	})
 	if err == nil {
 		return nil
 	}
 	missing := snapshotting.UnacknowledgedNodes(t.cfg.Engine.World(), group)
 	return apierror.New(v1.FailNotConnected, "The snapshot was not created.").
 		Because("the satellites on %s did not respond within %s", strings.Join(missing, ", "), ackTimeout).
-		Fix("See 'node list'. Take the snapshot on the other nodes only, or run the command again when these nodes respond.")
+		Fix("See 'node list'. Take the snapshot on the other nodes only, " +
+			"or run the command again when these nodes respond.")
 }
 
 // participants returns the resources of a group by node, for all nodes that must suspend writes or take a
@@ -279,8 +290,10 @@ func participants(w *model.World, group string) (map[string][]string, error) {
 			if _, hasSnapshot := s.On(r.Node); !hasSnapshot && !snapshotting.IsReachable(w, r) {
 				if snapshotting.MayBePrimary(w, r) {
 					return nil, apierror.New(v1.FailNotConnected, "The snapshot was not created.").
-						Because("node '%s' uses resource '%s', and its satellite cannot be reached to suspend writes", r.Node, r.Definition).
-						Fix("Bring the satellite on '%s' back online, or stop using the resource there.", r.Node).Ref("Node", r.Node).Ref("RscDfn", r.Definition)
+						Because("node '%s' uses resource '%s', and its satellite cannot be reached to suspend writes",
+							r.Node, r.Definition).
+						Fix("Bring the satellite on '%s' back online, or stop using the resource there.",
+							r.Node).Ref("Node", r.Node).Ref("RscDfn", r.Definition)
 				}
 				continue
 			}
@@ -302,10 +315,13 @@ func checkInSync(w *model.World, group string, inSync map[string][]string) error
 				if slices.Contains(inSync[n.Node+"/"+s.Definition], o.Node) {
 					continue
 				}
-				return apierror.New(v1.FailSnapshotNotUptodate, "The snapshot of resource '%s' was not created.", s.Definition).
-					Because("node '%s' cannot confirm that the data on '%s' is up to date: the nodes are disconnected, are resyncing, or have out-of-sync blocks",
+				return apierror.New(v1.FailSnapshotNotUptodate, "The snapshot of resource '%s' was not created.",
+					s.Definition).
+					Because("node '%s' cannot confirm that the data on '%s' is up to date: "+
+						"the nodes are disconnected, are resyncing, or have out-of-sync blocks",
 						n.Node, o.Node).
-					Fix("Follow the advice of 'holdfast doctor %s', or specify the nodes on which to take the snapshot.", s.Definition).
+					Fix("Follow the advice of 'holdfast doctor %s', or specify the nodes on which to take the "+
+						"snapshot.", s.Definition).
 					Ref("RscDfn", s.Definition).Ref("Node", o.Node)
 			}
 		}
@@ -314,16 +330,25 @@ func checkInSync(w *model.World, group string, inSync map[string][]string) error
 }
 
 // runPhase runs a phase on all nodes in parallel, waits for them, and combines their responses.
-func (t *Taker) runPhase(ctx context.Context, phase wire.SnapshotPhase, group string, nodes map[string][]string) (phaseResult, error) {
+func (t *Taker) runPhase(
+	ctx context.Context, phase wire.SnapshotPhase, group string, nodes map[string][]string,
+) (phaseResult, error) {
 	pause := maxPause(t.cfg.Engine.World(), group)
 	var mu sync.Mutex
-	combined := phaseResult{wire.SnapshotResponse{InSync: map[string][]string{}}, map[string][]string{}, map[string][]string{}}
+	combined := phaseResult{wire.SnapshotResponse{InSync: map[string][]string{}}, map[string][]string{},
+		map[string][]string{}}
 	failed := map[string]error{}
 	var wg sync.WaitGroup
 	for node, resources := range nodes {
 		wg.Go(func() {
-			a, err := t.send(ctx, node, wire.SnapshotRequest{Fence: t.cfg.Fence(), Group: group, Phase: phase, Resources: resources,
-				LimitMS: pause.Milliseconds(), SilenceMS: heartbeatTimeout.Milliseconds()})
+			a, err := t.send(ctx, node, wire.SnapshotRequest{
+				Fence:     t.cfg.Fence(),
+				Group:     group,
+				Phase:     phase,
+				Resources: resources,
+				LimitMS:   pause.Milliseconds(),
+				SilenceMS: heartbeatTimeout.Milliseconds(),
+			})
 			mu.Lock()
 			defer mu.Unlock()
 			combined.WaitedUS, combined.TimedOut = max(combined.WaitedUS, a.WaitedUS), combined.TimedOut || a.TimedOut
@@ -363,5 +388,6 @@ func (t *Taker) send(ctx context.Context, node string, req wire.SnapshotRequest)
 // nodeError returns the error for a snapshot that failed on a node.
 func nodeError(node string, err error) error {
 	return apierror.New(v1.FailUnknownError, "The snapshot was not created.").Because("on node '%s': %v", node, err).
-		Fix("Fix the problem and run the command again. Writes have resumed, and no part of the snapshot remains.").Ref("Node", node).Wrap(err)
+		Fix("Fix the problem and run the command again. Writes have resumed, and no part of the snapshot remains.").
+		Ref("Node", node).Wrap(err)
 }

@@ -31,7 +31,8 @@ func Start(node string) (link.Peer, error) {
 	socket := filepath.Join(dir, "link")
 	process, err := spawnSpecial(node, socket)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("cannot start the special satellite (the package holdfast-satellite must be installed on the controller's host): %w", err), os.RemoveAll(dir))
+		return nil, errors.Join(fmt.Errorf("cannot start the special satellite (the package holdfast-satellite must "+
+			"be installed on the controller's host): %w", err), os.RemoveAll(dir))
 	}
 	return &specialSatellite{satlink.LocalPeer(socket), process, dir}, nil
 }

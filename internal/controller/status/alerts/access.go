@@ -86,12 +86,12 @@ func suspendedNodes(w *model.World, d *model.Definition, h Health) []string {
 			continue
 		}
 		reasons := m.blockedBy()
-		if len(reasons) == 0 || slices.Equal(reasons, []string{"user"}) && isTakingSnapshot(w, d) {
+		if len(reasons) == 0 || (slices.Equal(reasons, []string{"user"}) && isTakingSnapshot(w, d)) {
 			writable = true
 			continue
 		}
 		all = append(all, m.Node)
-		if m.status.InUse != nil && *m.status.InUse || slices.Contains(reasons, "user") {
+		if (m.status.InUse != nil && *m.status.InUse) || slices.Contains(reasons, "user") {
 			inUse = append(inUse, m.Node)
 		}
 	}

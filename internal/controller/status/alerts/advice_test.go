@@ -35,7 +35,8 @@ func TestLossOfLastDiskIsCritical(t *testing.T) {
 			}
 			clustertest.ExpectWarning(t, c.Must("POST", "/v1/resource-groups/single/adjust", nil), "No disk was added")
 			c.ExpectAlerts("data is lost")
-			c.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{clustertest.OnPool("n2", "pool")})
+			c.Must("POST", "/v1/resource-definitions/data/resources",
+				[]v1.ResourceCreate{clustertest.OnPool("n2", "pool")})
 			time.Sleep(time.Minute) // simulated time
 			c.ExpectAlerts()
 		})

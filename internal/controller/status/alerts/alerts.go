@@ -28,7 +28,12 @@ func Status(w *model.World) v1.ClusterStatus {
 // Evaluate is like Status, but also returns the health of each resource that is not being deleted, for
 // callers that display many resources.
 func Evaluate(w *model.World) (v1.ClusterStatus, map[*model.Definition]Health) {
-	f := collector{w: w, byKey: map[string]*v1.Alert{}, offlineReplicas: map[string]int{}, healths: make(map[*model.Definition]Health, w.Definitions.Len())}
+	f := collector{
+		w:               w,
+		byKey:           map[string]*v1.Alert{},
+		offlineReplicas: map[string]int{},
+		healths:         make(map[*model.Definition]Health, w.Definitions.Len()),
+	}
 	all := allMembers(w)
 	for d := range w.Definitions.All {
 		f.blockedRollback(d)
@@ -116,9 +121,15 @@ func (f *collector) nodes() {
 		switch {
 		case n.Evicted:
 			f.add("node "+n.Name, "", func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: "Node " + n.Name + " was evicted.",
+				return v1.Alert{
+					Kind:       v1.AlertNode,
+					Severity:   v1.AlertWarning,
+					Node:       n.Name,
+					Message:    "Node " + n.Name + " was evicted.",
 					Cause:      "it was offline for too long, and its replicas are being replaced on other nodes",
-					Correction: "Restore the node when it is back online, or declare it lost if it will not return.", Command: "linstor node restore " + n.Name}
+					Correction: "Restore the node when it is back online, or declare it lost if it will not return.",
+					Command:    "linstor node restore " + n.Name,
+				}
 			})
 		case f.w.Online(n.Name):
 			f.out.Nodes.Online++
@@ -138,10 +149,19 @@ func (f *collector) offlineNode(n *model.Node) {
 	} else {
 		message += "."
 	}
-	alert := v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: message, Cause: describe.OfflineReason(f.w, n.Name),
-		Correction: describe.OfflineCorrection(f.w, n.Name), Command: "linstor node info -n " + n.Name, Since: st.Since.UnixMilli()}
+	alert := v1.Alert{
+		Kind:       v1.AlertNode,
+		Severity:   v1.AlertWarning,
+		Node:       n.Name,
+		Message:    message,
+		Cause:      describe.OfflineReason(f.w, n.Name),
+		Correction: describe.OfflineCorrection(f.w, n.Name),
+		Command:    "linstor node info -n " + n.Name,
+		Since:      st.Since.UnixMilli(),
+	}
 	if at, scheduled := replica.EvictionTime(f.w, n); scheduled {
-		alert.Cause += "; unless it returns, its replicas will be replaced on other nodes starting at " + at.UTC().Format("15:04 UTC")
+		alert.Cause += "; unless it returns, its replicas will be replaced on other nodes starting at " + at.UTC().
+			Format("15:04 UTC")
 	}
 	f.add("node "+n.Name, "", func() v1.Alert { return alert })
 }
@@ -160,9 +180,14 @@ func (f *collector) lockedVolumes() {
 	for r := range f.w.Resources.All {
 		if model.HasLayer(r.Stack, v1.LayerTypeLuks) {
 			f.add("locked", "", func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertLocked, Severity: v1.AlertCritical, Message: "Encrypted volumes are locked.",
+				return v1.Alert{
+					Kind:       v1.AlertLocked,
+					Severity:   v1.AlertCritical,
+					Message:    "Encrypted volumes are locked.",
 					Cause:      "the master passphrase has not been entered since the controller was started",
-					Correction: "Enter the master passphrase.", Command: "linstor encryption enter-passphrase"}
+					Correction: "Enter the master passphrase.",
+					Command:    "linstor encryption enter-passphrase",
+				}
 			})
 			return
 		}

@@ -28,8 +28,12 @@ func newWorld(change func(c *tx)) *model.World {
 		c.state(n, model.ConnOnline)
 		c.fill(n, 40, 10)
 	}
-	c.PutDefinition(&model.Definition{Name: "web", Group: "g", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-		Volumes: []model.VolumeDefinition{{SizeKiB: 1024, Initialized: true}}})
+	c.PutDefinition(&model.Definition{
+		Name:    "web",
+		Group:   "g",
+		Stack:   []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		Volumes: []model.VolumeDefinition{{SizeKiB: 1024, Initialized: true}},
+	})
 	c.replica("n1", "UpToDate", nil)
 	c.replica("n2", "UpToDate", nil)
 	change(c)
@@ -50,15 +54,34 @@ func (c *tx) state(node string, s model.ConnState) {
 }
 
 func (c *tx) fill(node string, data, meta int64) {
-	c.SetPoolStatus(&model.PoolStatus{Node: node, Pool: "pool", Known: true, TotalKiB: 100, FreeKiB: 100 - data, MetaPercent: float64(meta)})
+	c.SetPoolStatus(&model.PoolStatus{
+		Node:        node,
+		Pool:        "pool",
+		Known:       true,
+		TotalKiB:    100,
+		FreeKiB:     100 - data,
+		MetaPercent: float64(meta),
+	})
 }
 
 func (c *tx) replica(node, disk string, modify func(r *model.Resource, st *model.ResourceStatus)) {
 	created := noon
-	r := &model.Resource{Definition: "web", Node: node, Created: &created, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-		DRBD: &model.ReplicaDRBD{}, Volumes: []model.Volume{{Pool: "pool"}}}
-	st := &model.ResourceStatus{Definition: "web", Node: node, Progress: model.ProgressReady, Since: noon, DRBD: &link.DRBDReport{},
-		Volumes: []model.VolumeStatus{{DiskState: disk}}}
+	r := &model.Resource{
+		Definition: "web",
+		Node:       node,
+		Created:    &created,
+		Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		DRBD:       &model.ReplicaDRBD{},
+		Volumes:    []model.Volume{{Pool: "pool"}},
+	}
+	st := &model.ResourceStatus{
+		Definition: "web",
+		Node:       node,
+		Progress:   model.ProgressReady,
+		Since:      noon,
+		DRBD:       &link.DRBDReport{},
+		Volumes:    []model.VolumeStatus{{DiskState: disk}},
+	}
 	if modify != nil {
 		modify(r, st)
 	}
@@ -93,19 +116,25 @@ func TestStatus(t *testing.T) {
 	}{
 		"healthy": {func(*tx) {}, v1.ResourceCounts{Healthy: 1}, nil},
 		"a node is offline": {func(c *tx) { c.state("n2", model.ConnOffline) }, v1.ResourceCounts{Degraded: 1},
-			[]string{"warning node: Node n2 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)"}},
+			[]string{
+				"warning node: Node n2 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)",
+			}},
 		"only a satellite is offline": {func(c *tx) {
 			c.state("n2", model.ConnOffline)
 			c.replica("n1", "UpToDate", seesPeer("n2", "UpToDate"))
 		}, v1.ResourceCounts{Healthy: 1}, []string{"warning node: Node n2 is offline. (OFFLINE: no route to host)"}},
-		"the controller was just started": {func(c *tx) { c.state("n1", model.ConnConnected); c.state("n2", model.ConnConnected) },
+		"the controller was just started": {func(c *tx) {
+			c.state("n1", model.ConnConnected)
+			c.state("n2", model.ConnConnected)
+		},
 			v1.ResourceCounts{Pending: 1}, nil},
 		"both satellites are offline": {func(c *tx) {
 			c.state("n1", model.ConnOffline)
 			c.state("n2",
 				model.ConnOffline)
 		}, v1.ResourceCounts{Unknown: 1},
-			[]string{"warning unknown: It is unknown whether the data is usable. (the satellite is offline on n1 and n2; I/O continues if only the satellite has stopped)",
+			[]string{"warning unknown: It is unknown whether the data is usable. " +
+				"(the satellite is offline on n1 and n2; I/O continues if only the satellite has stopped)",
 				"warning node: Node n1 is offline. (OFFLINE: no route to host)",
 				"warning node: Node n2 is offline. (OFFLINE: no route to host)"}},
 		"a diskless node reaches no disk": {func(c *tx) {
@@ -116,7 +145,8 @@ func TestStatus(t *testing.T) {
 				st.DRBD.Links = []link.DRBDLink{{Peer: "n1", State: "Connecting"}, {Peer: "n2", State: "Connecting"}}
 			})
 		}, v1.ResourceCounts{Unreachable: 1},
-			[]string{"critical unreachable: No replica of the data is usable. (replicas are on offline nodes: n1 and n2)",
+			[]string{"critical unreachable: No replica of the data is usable. " +
+				"(replicas are on offline nodes: n1 and n2)",
 				"warning node: Node n1 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)",
 				"warning node: Node n2 is offline; 1 volume is missing a usable replica. (OFFLINE: no route to host)"}},
 		"a new volume has no data or quorum yet": {func(c *tx) {
@@ -135,7 +165,8 @@ func TestStatus(t *testing.T) {
 					st.LinkDownOverdue = true
 				})
 			}
-		}, v1.ResourceCounts{Degraded: 1}, []string{"critical suspended: I/O is suspended on n1 and n2. (reason reported by DRBD: quorum)"}},
+		}, v1.ResourceCounts{Degraded: 1},
+			[]string{"critical suspended: I/O is suspended on n1 and n2. (reason reported by DRBD: quorum)"}},
 		"a change fails on all nodes": {func(c *tx) {
 			c.replica("n1", "UpToDate", reportFailure)
 			c.replica("n2",
@@ -155,7 +186,10 @@ func TestStatus(t *testing.T) {
 		"a pool is degraded": {func(c *tx) {
 			c.SetPoolStatus(&model.PoolStatus{Node: "n1", Pool: "pool", Degraded: "Replace the disk."})
 		},
-			v1.ResourceCounts{Healthy: 1}, []string{"warning pool: Storage pool pool on n1 is degraded. (it still works, but one of its disks has failed)"}},
+			v1.ResourceCounts{Healthy: 1},
+			[]string{
+				"warning pool: Storage pool pool on n1 is degraded. (it still works, but one of its disks has failed)",
+			}},
 		"a file cannot be written": {func(c *tx) {
 			c.SetNodeStatus(&model.NodeStatus{Node: "n1", State: model.ConnOnline,
 				FileProblems: map[string]string{"/etc/x": "not allowed"}})
@@ -166,11 +200,17 @@ func TestStatus(t *testing.T) {
 				d.Props = map[string]string{"Schedule/s3/daily/PrefNode": "n9", model.KeyPool: "pool"}
 			})
 		}, v1.ResourceCounts{Healthy: 1},
-			[]string{"warning config: Resource definition web refers to node n9, which does not exist. (it was deleted or has not been created yet)",
-				"warning config: Resource group old refers to storage pool ssd, which does not exist. (it was deleted or has not been created yet)"}},
+			[]string{"warning config: Resource definition web refers to node n9, which does not exist. " +
+				"(it was deleted or has not been created yet)",
+				"warning config: Resource group old refers to storage pool ssd, which does not exist. " +
+					"(it was deleted or has not been created yet)"}},
 		"a replica is resyncing": {func(c *tx) {
 			c.replica("n2", "Inconsistent", func(_ *model.Resource, st *model.ResourceStatus) {
-				st.DRBD.Links = []link.DRBDLink{{Peer: "n1", State: "Connected", Volumes: []link.DRBDPeerVolume{{Replication: "SyncTarget"}}}}
+				st.DRBD.Links = []link.DRBDLink{{
+					Peer:    "n1",
+					State:   "Connected",
+					Volumes: []link.DRBDPeerVolume{{Replication: "SyncTarget"}},
+				}}
 			})
 		}, v1.ResourceCounts{Syncing: 1}, nil},
 		"a replica remains Outdated": {func(c *tx) { c.replica("n2", "Outdated", nil) }, v1.ResourceCounts{Degraded: 1},
@@ -187,19 +227,31 @@ func TestStatus(t *testing.T) {
 			c.replica("n1", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
 				st.DRBD.Suspended, st.InUse = []string{"quorum"}, &inUse
 			})
-		}, v1.ResourceCounts{Degraded: 1}, []string{"critical suspended: I/O is suspended on n1. (reason reported by DRBD: quorum)"}},
+		}, v1.ResourceCounts{Degraded: 1},
+			[]string{"critical suspended: I/O is suspended on n1. (reason reported by DRBD: quorum)"}},
 		"a satellite fails": {func(c *tx) {
 			c.replica("n2", "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
-				st.Progress, st.Problem = model.ProgressFailed, &v1.ApiCallRc{Message: "The volume could not be created", Cause: "no space"}
+				st.Progress, st.Problem = model.ProgressFailed, &v1.ApiCallRc{
+					Message: "The volume could not be created",
+					Cause:   "no space",
+				}
 			})
 		}, v1.ResourceCounts{Degraded: 1}, []string{"warning failed: The volume could not be created. (no space)"}},
-		"fewer replicas than the place count": {func(c *tx) { c.DeleteResource("web", "n2") }, v1.ResourceCounts{Degraded: 1},
-			[]string{"warning redundancy: There are fewer replicas than resource group g requires. (its place count is 2)"}},
+		"fewer replicas than the place count": {func(c *tx) {
+			c.DeleteResource("web", "n2")
+		}, v1.ResourceCounts{Degraded: 1},
+			[]string{
+				"warning redundancy: There are fewer replicas than resource group g requires. (its place count is 2)",
+			}},
 		"pools fill up": {func(c *tx) { c.fill("n1", 86, 0); c.fill("n2", 50, 96) }, v1.ResourceCounts{Healthy: 1},
-			[]string{"critical space: The metadata of storage pool pool on n2 is 96 % full. (a full thin pool blocks all writes to it)",
+			[]string{"critical space: The metadata of storage pool pool on n2 is 96 % full. " +
+				"(a full thin pool blocks all writes to it)",
 				"warning space: Storage pool pool on n1 is 86 % full. (a full thin pool blocks all writes to it)"}},
 		"an evacuation is blocked": {func(c *tx) { c.evacuate("n2") }, v1.ResourceCounts{Healthy: 1},
-			[]string{"warning node: The evacuation of node n2 is blocked. (there is no target for its remaining replicas, or they are in use there)"}},
+			[]string{
+				"warning node: The evacuation of node n2 is blocked. (there is no target for its remaining replicas, " +
+					"or they are in use there)",
+			}},
 		"an evacuation makes progress": {func(c *tx) {
 			c.evacuate("n2")
 			c.replica("n3", "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) {

@@ -16,8 +16,15 @@ func (f *collector) failedAutoSnapshots(d *model.Definition) {
 		return
 	}
 	f.add("auto snapshot "+d.AutoSnapshotFailure.Reason, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "Automatic snapshots are failing.", Cause: d.AutoSnapshotFailure.Reason,
-			Correction: "Fix the cause; the snapshots then resume automatically.", Command: "linstor snapshot list", Since: d.AutoSnapshotFailure.Since.UnixMilli()}
+		return v1.Alert{
+			Kind:       v1.AlertBackup,
+			Severity:   v1.AlertWarning,
+			Message:    "Automatic snapshots are failing.",
+			Cause:      d.AutoSnapshotFailure.Reason,
+			Correction: "Fix the cause; the snapshots then resume automatically.",
+			Command:    "linstor snapshot list",
+			Since:      d.AutoSnapshotFailure.Since.UnixMilli(),
+		}
 	})
 }
 
@@ -33,9 +40,15 @@ func (f *collector) lostSnapshots() {
 				continue
 			}
 			f.add("lost snapshot "+s.Name+" "+model.Key(n.Node), d.Name, func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Node: n.Node, Message: "Snapshot " + s.Name + " is missing from the storage of node " + n.Node + ".",
-					Cause: "something other than Holdfast removed it, or its storage was replaced", Correction: "Restore the storage, or delete the snapshot on that node.",
-					Command: "linstor snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node}
+				return v1.Alert{
+					Kind:       v1.AlertBackup,
+					Severity:   v1.AlertWarning,
+					Node:       n.Node,
+					Message:    "Snapshot " + s.Name + " is missing from the storage of node " + n.Node + ".",
+					Cause:      "something other than Holdfast removed it, or its storage was replaced",
+					Correction: "Restore the storage, or delete the snapshot on that node.",
+					Command:    "linstor snapshot delete " + d.Name + " " + s.Name + " -n " + n.Node,
+				}
 			})
 		}
 	}
@@ -46,7 +59,8 @@ func (f *collector) lostSnapshots() {
 func (f *collector) failedBackups() {
 	newest := map[string]*model.Transfer{}
 	for t := range f.w.Transfers.All {
-		monitored := t.Kind == model.TransferBackup || t.Kind == model.TransferVerify || t.Kind == model.TransferRestoreTest
+		monitored := t.Kind == model.TransferBackup || t.Kind == model.TransferVerify ||
+			t.Kind == model.TransferRestoreTest
 		if !monitored || t.Ended == nil || t.Aborted {
 			continue
 		}
@@ -59,8 +73,15 @@ func (f *collector) failedBackups() {
 		if t.Problem == "" || t.FoundDamage {
 			continue
 		}
-		alert := v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Message: "The last backup of " + t.Definition + " to " + t.Remote + " failed.", Cause: t.Problem,
-			Correction: "Fix the cause and create a new backup.", Command: "linstor backup create " + t.Remote + " " + t.Definition, Since: t.Requested.UnixMilli()}
+		alert := v1.Alert{
+			Kind:       v1.AlertBackup,
+			Severity:   v1.AlertWarning,
+			Message:    "The last backup of " + t.Definition + " to " + t.Remote + " failed.",
+			Cause:      t.Problem,
+			Correction: "Fix the cause and create a new backup.",
+			Command:    "linstor backup create " + t.Remote + " " + t.Definition,
+			Since:      t.Requested.UnixMilli(),
+		}
 		if replica.Unreplicated(f.w, t.Definition) != nil {
 			alert.Command += " --node " + cmp.Or(t.PreferredNode, "NODE")
 		}
@@ -68,7 +89,8 @@ func (f *collector) failedBackups() {
 			alert.Command = "linstor backup list " + t.Remote
 		}
 		if t.Kind != model.TransferBackup {
-			alert.Message = "A backup of " + t.Definition + " at " + t.Remote + " failed its restore test or verification."
+			alert.Message = "A backup of " + t.Definition + " at " + t.Remote +
+				" failed its restore test or verification."
 			alert.Command = "linstor backup list " + t.Remote
 		}
 		f.add("backup "+key, t.Definition, func() v1.Alert { return alert })
@@ -86,8 +108,15 @@ func (f *collector) failedSnapshots() {
 			continue // reported by lostSnapshots
 		}
 		f.add("failed snapshot "+st.Node+" "+p.Cause, st.Definition, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Node: st.Node, Message: sentence(p.Message),
-				Cause: p.Cause, Correction: p.Correction, Command: "linstor snapshot list -r " + st.Definition}
+			return v1.Alert{
+				Kind:       v1.AlertFailed,
+				Severity:   v1.AlertWarning,
+				Node:       st.Node,
+				Message:    sentence(p.Message),
+				Cause:      p.Cause,
+				Correction: p.Correction,
+				Command:    "linstor snapshot list -r " + st.Definition,
+			}
 		})
 	}
 }

@@ -16,7 +16,11 @@ func BenchmarkStatus(b *testing.B) {
 		st, _ := c.ResourceStatus.Get("web", "n1")
 		for i := range 10_000 {
 			name := fmt.Sprintf("vm-%d", i)
-			c.PutDefinition(&model.Definition{Name: name, Group: "g", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}})
+			c.PutDefinition(&model.Definition{
+				Name:  name,
+				Group: "g",
+				Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			})
 			for _, n := range []string{"n1", "n2", "n3"} {
 				replica, status := *r, *st
 				replica.Definition, replica.Node, status.Definition, status.Node = name, n, name, n

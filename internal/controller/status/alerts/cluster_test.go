@@ -57,7 +57,8 @@ func TestStoppedSatellitesMeanUnknown(t *testing.T) {
 		c.Node("n2").Stop()
 		time.Sleep(time.Minute) // simulated time
 		c.WriteData("n1", "still usable")
-		if got := cluster.Get[v1.ClusterStatus](c, "/v1/status").Resources; got != (v1.ResourceCounts{Total: 1, Unknown: 1}) {
+		if got := cluster.Get[v1.ClusterStatus](c, "/v1/status").
+			Resources; got != (v1.ResourceCounts{Total: 1, Unknown: 1}) {
 			t.Errorf("resource counts = %+v", got)
 		}
 		c.ExpectAlerts("unknown whether", "Node n1", "Node n2")

@@ -24,11 +24,15 @@ func (f *collector) controllers() {
 			remove = "holdfast-controller member remove " + name
 		}
 		f.add("controller "+name, "", func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertController, Severity: v1.AlertWarning,
-				Message:    "Controller " + name + " is unreachable.",
-				Cause:      "it is not running, or it cannot reach the database or the leader's API port",
-				Correction: "Start the controller on that host, or repair its network. If the host is permanently lost, run '" + remove + "'.",
-				Command:    "systemctl status holdfast-controller"}
+			return v1.Alert{
+				Kind:     v1.AlertController,
+				Severity: v1.AlertWarning,
+				Message:  "Controller " + name + " is unreachable.",
+				Cause:    "it is not running, or it cannot reach the database or the leader's API port",
+				Correction: "Start the controller on that host, or repair its network. " +
+					"If the host is permanently lost, run '" + remove + "'.",
+				Command: "systemctl status holdfast-controller",
+			}
 		})
 	}
 }

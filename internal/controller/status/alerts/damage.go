@@ -13,11 +13,16 @@ func (f *collector) damagedBackups() {
 				resource = d.Resource
 			}
 			f.add("damage "+r.Name+" "+d.Backup, resource, func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertBackup, Severity: v1.AlertWarning, Cause: d.Reason, Since: d.Since.UnixMilli(),
-					Message: "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
+				return v1.Alert{
+					Kind:     v1.AlertBackup,
+					Severity: v1.AlertWarning,
+					Cause:    d.Reason,
+					Since:    d.Since.UnixMilli(),
+					Message:  "Backup " + d.Backup + " at " + r.Name + " is damaged, and so are its incrementals.",
 					Correction: "Create a new backup; it will not be based on the damaged one. Then delete the " +
 						"damaged backup, or repair it and run 'backup verify'.",
-					Command: "linstor backup delete id --cascade " + r.Name + " " + d.Backup}
+					Command: "linstor backup delete id --cascade " + r.Name + " " + d.Backup,
+				}
 			})
 		}
 	}

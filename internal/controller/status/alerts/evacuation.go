@@ -22,9 +22,16 @@ func (f *collector) evacuation(n *model.Node) {
 			continue
 		}
 		f.add("evacuation "+n.Name, r.Definition, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name, Message: "The evacuation of node " + n.Name + " is blocked.",
-				Cause:      "there is no target for its remaining replicas, or they are in use there",
-				Correction: "Add storage or a node, or use the volumes on other nodes; the evacuation then continues automatically.", Command: "holdfast explain resource " + r.Definition}
+			return v1.Alert{
+				Kind:     v1.AlertNode,
+				Severity: v1.AlertWarning,
+				Node:     n.Name,
+				Message:  "The evacuation of node " + n.Name + " is blocked.",
+				Cause:    "there is no target for its remaining replicas, or they are in use there",
+				Correction: "Add storage or a node, or use the volumes on other nodes; " +
+					"the evacuation then continues automatically.",
+				Command: "holdfast explain resource " + r.Definition,
+			}
 		})
 	}
 }
@@ -50,11 +57,16 @@ func isMovingAway(w *model.World, r *model.Resource) bool {
 func (f *collector) remainingSnapshots(n *model.Node) {
 	for _, s := range snapshotting.LiveOnNode(f.w, n.Name) {
 		f.add("evacuation snapshots "+n.Name, "", func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertNode, Severity: v1.AlertWarning, Node: n.Name,
-				Message:    "Node " + n.Name + " is being evacuated, but still has snapshots.",
-				Cause:      "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
-				Correction: "Back up the snapshots that you need, then delete them with 'snapshot delete RESOURCE SNAPSHOT -n " + n.Name + "'.",
-				Command:    "linstor snapshot list -n " + n.Name}
+			return v1.Alert{
+				Kind:     v1.AlertNode,
+				Severity: v1.AlertWarning,
+				Node:     n.Name,
+				Message:  "Node " + n.Name + " is being evacuated, but still has snapshots.",
+				Cause:    "snapshots such as " + s.Name + " of " + s.Definition + " are not moved",
+				Correction: "Back up the snapshots that you need, then delete them with 'snapshot delete RESOURCE " +
+					"SNAPSHOT -n " + n.Name + "'.",
+				Command: "linstor snapshot list -n " + n.Name,
+			}
 		})
 	}
 }

@@ -61,7 +61,7 @@ func Risks(w *model.World, healths map[*model.Definition]Health) map[string]Risk
 		}
 		for _, m := range h.members {
 			loss := lossOf(w, d, h, m.Resource)
-			if m.Deleting != nil || loss != lossData && loss != lossQuorum {
+			if m.Deleting != nil || (loss != lossData && loss != lossQuorum) {
 				continue
 			}
 			key := model.Key(m.Node)

@@ -19,9 +19,20 @@ func allCombinations(c *tx) {
 	for i := range 6 * 6 * 6 {
 		// "web" sorts before "web-1", but its replicas sort after those of "web-1".
 		name := fmt.Sprintf("web-%d", i)
-		c.PutDefinition(&model.Definition{Name: name, Group: "g", Stack: stack, Props: map[string]string{replica.KeyQuorum: drbd.QuorumMajority}})
+		c.PutDefinition(&model.Definition{
+			Name:  name,
+			Group: "g",
+			Stack: stack,
+			Props: map[string]string{replica.KeyQuorum: drbd.QuorumMajority},
+		})
 		for k, variant := range []int{i % 6, i / 6 % 6, i / 36} {
-			r := &model.Resource{Definition: name, Node: fmt.Sprintf("n%d", k+1), Created: &noon, Stack: stack, Volumes: []model.Volume{{Pool: "pool"}}}
+			r := &model.Resource{
+				Definition: name,
+				Node:       fmt.Sprintf("n%d", k+1),
+				Created:    &noon,
+				Stack:      stack,
+				Volumes:    []model.Volume{{Pool: "pool"}},
+			}
 			disk := []string{"", "UpToDate", "Outdated", "Diskless", "", "UpToDate"}[variant]
 			if disk == "Diskless" {
 				r.Diskless = model.Tiebreaker
@@ -30,7 +41,12 @@ func allCombinations(c *tx) {
 				c.PutResource(r)
 			}
 			if disk != "" {
-				c.SetResourceStatus(&model.ResourceStatus{Definition: name, Node: r.Node, Progress: model.ProgressReady, Volumes: []model.VolumeStatus{{DiskState: disk}}})
+				c.SetResourceStatus(&model.ResourceStatus{
+					Definition: name,
+					Node:       r.Node,
+					Progress:   model.ProgressReady,
+					Volumes:    []model.VolumeStatus{{DiskState: disk}},
+				})
 			}
 		}
 	}
@@ -50,7 +66,10 @@ func TestEvaluateMatchesIndividualResults(t *testing.T) {
 		risks := alerts.Risks(w, healths)
 		for _, node := range []string{"n1", "n2"} {
 			impact := alerts.ImpactOfFailure(w, node)
-			if got, want := risks[model.Key(node)], (alerts.Risk{NoData: len(impact.NoData), NoQuorum: len(impact.NoQuorum)}); got != want || want.NoData == 0 || want.NoQuorum == 0 {
+			if got, want := risks[model.Key(node)], (alerts.Risk{
+				NoData:   len(impact.NoData),
+				NoQuorum: len(impact.NoQuorum),
+			}); got != want || want.NoData == 0 || want.NoQuorum == 0 {
 				t.Errorf("the risk of %s is %+v, want %+v", node, got, want)
 			}
 		}

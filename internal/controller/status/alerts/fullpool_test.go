@@ -29,7 +29,9 @@ func (h thinStatus) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error
 		return h.Host.Run(ctx, c)
 	}
 	mode, _ := h.mode.Load().(string)
-	return hostio.Result{Stdout: []byte("vg-thin-tpool: 0 8 thin-pool 1 1/2 2/2 - " + mode + " discard_passdown\n")}, nil
+	return hostio.Result{
+		Stdout: []byte("vg-thin-tpool: 0 8 thin-pool 1 1/2 2/2 - " + mode + " discard_passdown\n"),
+	}, nil
 }
 
 // clusterWithFullPool returns a cluster with resource "data" and its snapshot "snap" in thin pools on n1 and
@@ -95,7 +97,8 @@ func TestFullPoolIsReported(t *testing.T) {
 			c := clusterWithFullPool(t, health, mode)
 			defer c.Close()
 			got := c.AlertsOfKind(v1.AlertPool)
-			if len(got) != 1 || got[0].Severity != v1.AlertCritical || got[0].Message != "Storage pool thin on n2 is full." {
+			if len(got) != 1 || got[0].Severity != v1.AlertCritical ||
+				got[0].Message != "Storage pool thin on n2 is full." {
 				t.Errorf("%s: alerts %+v", health, got)
 			}
 			found := cluster.Get[[]v1.Diagnosis](c, "/v1/doctor")[0].Findings

@@ -93,7 +93,7 @@ func evaluateHealth(w *model.World, d *model.Definition, members []member) Healt
 	replicated := replica.IsReplicated(d)
 	for _, m := range members {
 		r, st := m.Resource, m.status
-		h.failed = h.failed || st != nil && st.Progress == model.ProgressFailed
+		h.failed = h.failed || (st != nil && st.Progress == model.ProgressFailed)
 		if r.Deleting != nil || r.Inactive {
 			continue
 		}
@@ -144,7 +144,8 @@ func overallState(h Health, inProgress, pending int) State {
 		return StateCreating
 	case h.Usable == 0:
 		return StateUnreachable
-	case h.Usable+inProgress < h.Desired, h.StandAlone, h.differs, len(h.Suspended) > 0, len(h.Disconnected)+len(h.stalled) > 0:
+	case h.Usable+inProgress < h.Desired, h.StandAlone, h.differs, len(h.Suspended) > 0,
+		len(h.Disconnected)+len(h.stalled) > 0:
 		return StateDegraded
 	case inProgress > 0:
 		return StateSyncing
@@ -205,7 +206,7 @@ func drbdReplicaState(d *model.Definition, r *model.Resource, st *model.Resource
 		}
 		// A volume that has never had data cannot have lost any.
 		vd, _ := d.Volume(r.Volumes[i].Number)
-		isNew := !vd.Initialized || !reported && !r.Volumes[i].Created
+		isNew := !vd.Initialized || (!reported && !r.Volumes[i].Created)
 		upToDate, onlyNew = false, onlyNew && (isNew || vd.Deleting != nil)
 	}
 	switch {

@@ -44,7 +44,8 @@ func allMembers(w *model.World) map[string][]member {
 	out := make(map[string][]member, w.Definitions.Len())
 	for len(all) > 0 {
 		n := 1
-		for n < len(all) && (all[n].Definition == all[0].Definition || strings.EqualFold(all[n].Definition, all[0].Definition)) {
+		for n < len(all) &&
+			(all[n].Definition == all[0].Definition || strings.EqualFold(all[n].Definition, all[0].Definition)) {
 			n++
 		}
 		out[all[0].Definition], all = all[:n:n], all[n:]
@@ -53,7 +54,9 @@ func allMembers(w *model.World) map[string][]member {
 }
 
 // nextReport returns the status of a replica and the statuses that follow it.
-func nextReport(w *model.World, r *model.Resource, reports []*model.ResourceStatus) (*model.ResourceStatus, []*model.ResourceStatus) {
+func nextReport(
+	w *model.World, r *model.Resource, reports []*model.ResourceStatus,
+) (*model.ResourceStatus, []*model.ResourceStatus) {
 	if len(reports) > 0 && reports[0].Definition == r.Definition && reports[0].Node == r.Node {
 		return reports[0], reports[1:]
 	}

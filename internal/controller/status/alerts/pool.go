@@ -82,10 +82,17 @@ func (f *collector) spaceForecast(p *model.Pool, fill float64) {
 		return
 	}
 	f.add("space "+model.Key(p.Node, p.Name), "", func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
-			Message: fmt.Sprintf("Storage pool %s on %s will be full in about %d days.", p.Name, p.Node, forecast.FullInDays),
-			Cause:   fmt.Sprintf("it has grown by %s a day over the last weeks", name.FormatKiB(forecast.DailyKiB)), Correction: "Add space to it, or move volumes to other nodes.",
-			Command: "linstor space-reporting query"}
+		return v1.Alert{
+			Kind:        v1.AlertSpace,
+			Severity:    v1.AlertWarning,
+			Node:        p.Node,
+			StoragePool: p.Name,
+			Message: fmt.Sprintf("Storage pool %s on %s will be full in about %d days.",
+				p.Name, p.Node, forecast.FullInDays),
+			Cause:      fmt.Sprintf("it has grown by %s a day over the last weeks", name.FormatKiB(forecast.DailyKiB)),
+			Correction: "Add space to it, or move volumes to other nodes.",
+			Command:    "linstor space-reporting query",
+		}
 	})
 }
 
@@ -95,10 +102,16 @@ func (f *collector) poolSpace(p *model.Pool, st *model.PoolStatus) {
 		f.spaceForecast(p, fill)
 		return
 	}
-	alert := v1.Alert{Kind: v1.AlertSpace, Severity: v1.AlertWarning, Node: p.Node, StoragePool: p.Name,
-		Message: fmt.Sprintf("Storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill),
-		Cause:   "a full thin pool blocks all writes to it", Correction: "Add space to it, or move volumes to other nodes.",
-		Command: "linstor storage-pool list -n " + p.Node}
+	alert := v1.Alert{
+		Kind:        v1.AlertSpace,
+		Severity:    v1.AlertWarning,
+		Node:        p.Node,
+		StoragePool: p.Name,
+		Message:     fmt.Sprintf("Storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill),
+		Cause:       "a full thin pool blocks all writes to it",
+		Correction:  "Add space to it, or move volumes to other nodes.",
+		Command:     "linstor storage-pool list -n " + p.Node,
+	}
 	if meta {
 		alert.Message = fmt.Sprintf("The metadata of storage pool %s on %s is %.0f %% full.", p.Name, p.Node, fill)
 		alert.Correction = "Extend the pool's metadata volume."

@@ -61,9 +61,14 @@ func (f *collector) noReplica(d *model.Definition) {
 		return
 	}
 	f.add("empty", d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "No node has a diskful replica.", Cause: "the last replica was removed, or none was created yet",
+		return v1.Alert{
+			Kind:       v1.AlertRedundancy,
+			Severity:   v1.AlertWarning,
+			Message:    "No node has a diskful replica.",
+			Cause:      "the last replica was removed, or none was created yet",
 			Correction: "Restore a backup or a snapshot, create new, empty replicas, or delete the resource.",
-			Command:    "linstor " + replica.PlaceCommand(f.w, d)}
+			Command:    "linstor " + replica.PlaceCommand(f.w, d),
+		}
 	})
 }
 
@@ -80,21 +85,29 @@ func (h Health) nodesIn(c ReplicaState) []string {
 
 func (f *collector) unreachable(d *model.Definition, h Health) {
 	offline := h.nodesIn(ReplicaOffline)
-	alert := v1.Alert{Kind: v1.AlertUnreachable, Severity: v1.AlertCritical, Message: "No replica of the data is usable.", Command: "holdfast explain resource " + d.Name}
+	alert := v1.Alert{
+		Kind:     v1.AlertUnreachable,
+		Severity: v1.AlertCritical,
+		Message:  "No replica of the data is usable.",
+		Command:  "holdfast explain resource " + d.Name,
+	}
 	if h.Unreplicated != nil {
 		alert.Message = "An unreplicated disk cannot be used."
 	}
 	switch {
 	case d.DataLost != nil:
-		alert.Message, alert.Cause = "The data is lost: no node has a disk anymore.", "the last disk was deleted or lost"
+		alert.Message, alert.Cause = "The data is lost: no node has a disk anymore.",
+			"the last disk was deleted or lost"
 		alert.Correction = "Restore a backup or a snapshot, or delete the resource definition."
 		alert.Command, alert.Since = "linstor snapshot list -r "+d.Name, d.DataLost.UnixMilli()
 	case len(offline) > 0:
 		alert.Cause = "replicas are on offline nodes: " + describe.List(offline)
-		alert.Correction = "Bring " + describe.List(offline) + " back online. The data is intact unless the disks are lost."
+		alert.Correction = "Bring " + describe.List(offline) +
+			" back online. The data is intact unless the disks are lost."
 		alert.Since = f.offlineSince(offline)
 	case len(h.nodesIn(ReplicaFailed)) > 0:
-		alert.Cause = "the satellites on " + describe.List(h.nodesIn(ReplicaFailed)) + " could not bring the resource up"
+		alert.Cause = "the satellites on " + describe.List(h.nodesIn(ReplicaFailed)) +
+			" could not bring the resource up"
 		alert.Correction = "Check the errors that they report and fix the cause."
 	default:
 		alert.Cause = "no replica on " + describe.List(h.nodesIn(ReplicaStale)) + " is UpToDate"
@@ -108,10 +121,16 @@ func (f *collector) unreachable(d *model.Definition, h Health) {
 func (f *collector) unknown(d *model.Definition, h Health) {
 	offline := slices.Concat(h.nodesIn(ReplicaOffline), h.nodesIn(ReplicaPending))
 	f.add("unknown "+describe.List(offline), d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertUnknown, Severity: v1.AlertWarning, Since: f.offlineSince(offline),
-			Message:    "It is unknown whether the data is usable.",
-			Cause:      "the satellite is offline on " + describe.List(offline) + "; I/O continues if only the satellite has stopped",
-			Correction: "Start the satellite or the host of " + describe.List(offline) + ".", Command: "linstor node list"}
+		return v1.Alert{
+			Kind:     v1.AlertUnknown,
+			Severity: v1.AlertWarning,
+			Since:    f.offlineSince(offline),
+			Message:  "It is unknown whether the data is usable.",
+			Cause: "the satellite is offline on " + describe.List(offline) +
+				"; I/O continues if only the satellite has stopped",
+			Correction: "Start the satellite or the host of " + describe.List(offline) + ".",
+			Command:    "linstor node list",
+		}
 	})
 }
 
@@ -130,8 +149,14 @@ func (f *collector) offlineSince(nodes []string) int64 {
 func (f *collector) degraded(d *model.Definition, h Health) {
 	if stale := h.nodesIn(ReplicaStale); len(stale) > 0 && !h.StandAlone {
 		f.add("stale "+describe.List(stale), d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, Message: "The replica on " + describe.List(stale) + " is not UpToDate.",
-				Cause: "no resync is running", Correction: "Run 'holdfast doctor' to see what blocks the resync.", Command: "holdfast doctor " + d.Name}
+			return v1.Alert{
+				Kind:       v1.AlertRedundancy,
+				Severity:   v1.AlertWarning,
+				Message:    "The replica on " + describe.List(stale) + " is not UpToDate.",
+				Cause:      "no resync is running",
+				Correction: "Run 'holdfast doctor' to see what blocks the resync.",
+				Command:    "holdfast doctor " + d.Name,
+			}
 		})
 	}
 	if nodes := describe.List(h.Disconnected); nodes != "" {
@@ -144,18 +169,28 @@ func (f *collector) degraded(d *model.Definition, h Health) {
 	}
 	if nodes := describe.List(h.stalled); nodes != "" {
 		f.add("stalled "+nodes, d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning,
-				Message:    "Replication is stalled on " + nodes + ".",
-				Cause:      "a DRBD handshake or resync makes no progress",
-				Correction: "The satellite reconnects as soon as that is safe. If the alert persists, run 'holdfast doctor'.",
-				Command:    "holdfast doctor " + d.Name}
+			return v1.Alert{
+				Kind:     v1.AlertRedundancy,
+				Severity: v1.AlertWarning,
+				Message:  "Replication is stalled on " + nodes + ".",
+				Cause:    "a DRBD handshake or resync makes no progress",
+				Correction: "The satellite reconnects as soon as that is safe. If the alert persists, " +
+					"run 'holdfast doctor'.",
+				Command: "holdfast doctor " + d.Name,
+			}
 		})
 	}
 	if missing := h.Desired - len(h.Replicas); missing > 0 {
 		f.add("few "+d.Group, d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertRedundancy, Severity: v1.AlertWarning, ResourceGroup: d.Group, Message: fmt.Sprintf("There are fewer replicas than resource group %s requires.", d.Group),
-				Cause:      fmt.Sprintf("its place count is %d", h.Desired),
-				Correction: "Place the missing replicas; the plan shows whether there is enough space.", Command: "linstor resource-group adjust " + d.Group}
+			return v1.Alert{
+				Kind:          v1.AlertRedundancy,
+				Severity:      v1.AlertWarning,
+				ResourceGroup: d.Group,
+				Message:       fmt.Sprintf("There are fewer replicas than resource group %s requires.", d.Group),
+				Cause:         fmt.Sprintf("its place count is %d", h.Desired),
+				Correction:    "Place the missing replicas; the plan shows whether there is enough space.",
+				Command:       "linstor resource-group adjust " + d.Group,
+			}
 		})
 	}
 }
@@ -180,10 +215,15 @@ func (f *collector) standAlone(d *model.Definition) {
 	}
 	names := describe.List(slices.Sorted(maps.Keys(nodes)))
 	f.add("split "+d.Name, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertSplit, Severity: v1.AlertCritical, Message: fmt.Sprintf("%s no longer replicate to each other.", names),
-			Cause: "DRBD is disconnected (StandAlone); this may be a split brain", Since: first.UnixMilli(),
+		return v1.Alert{
+			Kind:       v1.AlertSplit,
+			Severity:   v1.AlertCritical,
+			Message:    fmt.Sprintf("%s no longer replicate to each other.", names),
+			Cause:      "DRBD is disconnected (StandAlone); this may be a split brain",
+			Since:      first.UnixMilli(),
 			Correction: "Run 'holdfast doctor' to see whether the data has diverged and how to reconnect.",
-			Command:    "holdfast doctor " + d.Name}
+			Command:    "holdfast doctor " + d.Name,
+		}
 	})
 }
 
@@ -199,10 +239,14 @@ func (f *collector) suspended(d *model.Definition, h Health) {
 	}
 	reason := strings.Join(slices.Sorted(maps.Keys(reasons)), ", ")
 	f.add("suspended "+describe.List(nodes)+reason, d.Name, func() v1.Alert {
-		return v1.Alert{Kind: v1.AlertSuspended, Severity: v1.AlertCritical, Message: "I/O is suspended on " + describe.List(nodes) + ".",
+		return v1.Alert{
+			Kind:       v1.AlertSuspended,
+			Severity:   v1.AlertCritical,
+			Message:    "I/O is suspended on " + describe.List(nodes) + ".",
 			Cause:      "reason reported by DRBD: " + reason,
 			Correction: "Run 'holdfast doctor'. Possible causes are offline nodes, failed disks or a full pool.",
-			Command:    "holdfast doctor " + d.Name}
+			Command:    "holdfast doctor " + d.Name,
+		}
 	})
 }
 
@@ -216,8 +260,16 @@ func (f *collector) satelliteFailures(d *model.Definition) {
 		}
 		p := st.Problem
 		f.add(fmt.Sprintf("failed %s %d %s", r.Node, p.RetCode, p.Cause), d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Node: r.Node, Message: sentence(p.Message), Cause: p.Cause, Correction: p.Correction,
-				Command: "holdfast explain resource " + d.Name, Since: st.Since.UnixMilli()}
+			return v1.Alert{
+				Kind:       v1.AlertFailed,
+				Severity:   v1.AlertWarning,
+				Node:       r.Node,
+				Message:    sentence(p.Message),
+				Cause:      p.Cause,
+				Correction: p.Correction,
+				Command:    "holdfast explain resource " + d.Name,
+				Since:      st.Since.UnixMilli(),
+			}
 		})
 	}
 }

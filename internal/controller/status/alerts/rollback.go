@@ -41,11 +41,16 @@ func (f *collector) failedRollbacks() {
 			continue
 		}
 		f.add("failed rollback "+s.UUID, s.Definition, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertFailed, Severity: v1.AlertWarning, Cause: s.Safety.Failure, Since: s.Safety.FailedAt.UnixMilli(),
-				Message: "The rollback of " + s.Definition + " to snapshot " + s.Safety.Target + " failed.",
+			return v1.Alert{
+				Kind:     v1.AlertFailed,
+				Severity: v1.AlertWarning,
+				Cause:    s.Safety.Failure,
+				Since:    s.Safety.FailedAt.UnixMilli(),
+				Message:  "The rollback of " + s.Definition + " to snapshot " + s.Safety.Target + " failed.",
 				Correction: "Snapshot " + s.Name + " has the data from before the rollback. Check that the resource " +
 					"has this data, or restore it; then delete the snapshot to acknowledge the failure.",
-				Command: "linstor snapshot delete " + s.Definition + " " + s.Name}
+				Command: "linstor snapshot delete " + s.Definition + " " + s.Name,
+			}
 		})
 	}
 }

@@ -9,24 +9,44 @@ func (f *collector) safetyAlerts() {
 	g := f.w.ControllerStatus()
 	if g.SafeModeReason != "" {
 		f.add("safe mode", "", func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertSafeMode, Severity: v1.AlertCritical, Message: "The controller is in safe mode and changes nothing on the nodes.", Cause: g.SafeModeReason,
-				Correction: "Review what would change on the nodes. Then confirm the changes, or stop the controller and restore a more recent backup of its database.",
-				Command:    "linstor controller compare"}
+			return v1.Alert{
+				Kind:     v1.AlertSafeMode,
+				Severity: v1.AlertCritical,
+				Message:  "The controller is in safe mode and changes nothing on the nodes.",
+				Cause:    g.SafeModeReason,
+				Correction: "Review what would change on the nodes. Then confirm the changes, " +
+					"or stop the controller and restore a more recent backup of its database.",
+				Command: "linstor controller compare",
+			}
 		})
 	}
 	if g.Unauthenticated {
 		f.add("open", "", func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertUnauthenticated, Severity: v1.AlertWarning, Message: "The controller's API is unauthenticated: any client can read, change and delete everything.",
-				Cause:      "the access mode is open, as it always is with LINSTOR's settings",
-				Correction: `Create tokens for the other API clients, then set 'mode = "token"' in the [access] section of linstor.toml and restart the controller.`,
-				Command:    "linstor token create NAME"}
+			return v1.Alert{
+				Kind:     v1.AlertUnauthenticated,
+				Severity: v1.AlertWarning,
+				Message: "The controller's API is unauthenticated: any client can read, " +
+					"change and delete everything.",
+				Cause: "the access mode is open, as it always is with LINSTOR's settings",
+				Correction: `Create tokens for the other API clients, then set 'mode = "token"' in the [access] ` +
+					`section of linstor.toml and restart the controller.`,
+				Command: "linstor token create NAME",
+			}
 		})
 	}
 	for st := range f.w.NodeStatus.All {
 		if st.Host != nil && st.Host.Plaintext {
 			f.add("plain "+st.Node, "", func() v1.Alert {
-				return v1.Alert{Kind: v1.AlertUnauthenticated, Severity: v1.AlertWarning, Node: st.Node, Message: "The satellite on " + st.Node + " is unauthenticated: any client that reaches it controls its disks.",
-					Cause: "the connection to it does not use TLS", Correction: "Upgrade the satellite, or remove netcom.plain from its settings.", Command: "linstor node info -n " + st.Node}
+				return v1.Alert{
+					Kind:     v1.AlertUnauthenticated,
+					Severity: v1.AlertWarning,
+					Node:     st.Node,
+					Message: "The satellite on " + st.Node +
+						" is unauthenticated: any client that reaches it controls its disks.",
+					Cause:      "the connection to it does not use TLS",
+					Correction: "Upgrade the satellite, or remove netcom.plain from its settings.",
+					Command:    "linstor node info -n " + st.Node,
+				}
 			})
 		}
 	}

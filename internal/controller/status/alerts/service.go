@@ -30,11 +30,15 @@ func (f *collector) services() {
 			continue
 		}
 		f.add("service", d.Name, func() v1.Alert {
-			return v1.Alert{Kind: v1.AlertService, Severity: v1.AlertCritical, Message: "The service is not running on any node.",
-				Cause: "no node has quorum, UpToDate data and services that start successfully",
+			return v1.Alert{
+				Kind:     v1.AlertService,
+				Severity: v1.AlertCritical,
+				Message:  "The service is not running on any node.",
+				Cause:    "no node has quorum, UpToDate data and services that start successfully",
 				Correction: "See 'journalctl -u holdfast-satellite' on its nodes, and 'holdfast doctor " + d.Name +
 					"'.",
-				Command: "holdfast explain resource " + d.Name}
+				Command: "holdfast explain resource " + d.Name,
+			}
 		})
 	}
 }

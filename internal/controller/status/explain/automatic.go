@@ -41,7 +41,8 @@ func explainAutoDiskful(w *model.World, d *model.Definition, r *model.Resource) 
 	}
 	at := st.InUseSince.Add(time.Duration(minutes) * time.Minute)
 	return "it gets a disk if it remains in use until " + formatTime(at),
-		"property " + keyAutoDiskful + " is " + v + " minutes", "If it remains diskless after that, 'explain placement' shows why the disk cannot be placed on the node."
+		"property " + keyAutoDiskful + " is " + v + " minutes", "If it remains diskless after that, " +
+			"'explain placement' shows why the disk cannot be placed on the node."
 }
 
 // explainEviction explains when the node of a replica is evicted and the replica is replaced elsewhere.
@@ -52,15 +53,18 @@ func explainEviction(w *model.World, _ *model.Definition, r *model.Resource) (mi
 	}
 	if n.Evicted {
 		return "the node was evicted", "it was offline for too long; missing replicas are created on other nodes",
-			"Use 'node restore " + n.Name + "' when it is back online, or 'node lost " + n.Name + "' if it will not return."
+			"Use 'node restore " + n.Name + "' when it is back online, or 'node lost " + n.Name +
+				"' if it will not return."
 	}
 	at, scheduled := replica.EvictionTime(w, n)
 	if !scheduled || r.Deleting != nil {
 		return "", "", ""
 	}
 	return "the node will be evicted if it remains offline until " + formatTime(at),
-		"automatic eviction is enabled; it is skipped while other nodes still have a DRBD connection to the node or too many nodes are offline",
-		"Start the satellite on the node. To disable eviction, set the node's property DrbdOptions/AutoEvictAllowEviction to false."
+		"automatic eviction is enabled; it is skipped while other nodes still have a DRBD connection to the node or " +
+			"too many nodes are offline",
+		"Start the satellite on the node. To disable eviction, " +
+			"set the node's property DrbdOptions/AutoEvictAllowEviction to false."
 }
 
 // explainWarnings returns the DRBD layer's warnings about a replica that is otherwise working.
@@ -92,10 +96,12 @@ func explainVerifyAlg(w *model.World, d *model.Definition) []v1.Explanation {
 	case prop.IsTrue(disabled):
 		e.Reason = "property " + keyVerifyOff + " disables the automatic choice"
 	case d.Props[keyAutoVerify] != "":
-		e.Observed, e.Reason = d.Props[keyAutoVerify], "the first allowed algorithm that the kernels of all nodes support"
+		e.Observed, e.Reason = d.Props[keyAutoVerify],
+			"the first allowed algorithm that the kernels of all nodes support"
 	default:
 		e.Reason = "no allowed algorithm is known to be supported by the kernels of all nodes"
-		e.Correction = "Set " + keyVerify + ", or allow more algorithms with DrbdOptions/auto-verify-algo-allowed-user-list."
+		e.Correction = "Set " + keyVerify +
+			", or allow more algorithms with DrbdOptions/auto-verify-algo-allowed-user-list."
 		if unknown := nodesWithUnknownCrypto(w, d); len(unknown) > 0 {
 			e.Reason, e.Correction = "it is unknown which algorithms "+describe.NodeNames(unknown)+" can use", ""
 		}
@@ -122,15 +128,22 @@ func explainBalancing(w *model.World, d *model.Definition) []v1.Explanation {
 	if !differs || d.Deleting != nil || !replica.IsReplicated(d) {
 		return nil
 	}
-	e := v1.Explanation{Object: "balancing of " + describe.DefinitionName(d.Name), Desired: diskfulReplicas(want), Observed: diskfulReplicas(have)}
+	e := v1.Explanation{
+		Object:   "balancing of " + describe.DefinitionName(d.Name),
+		Desired:  diskfulReplicas(want),
+		Observed: diskfulReplicas(have),
+	}
 	if !placement.IsBalanced(w, d) {
-		e.Reason, e.Correction = "property BalanceResourcesEnabled is false", "Set it to true, or place and delete replicas manually."
+		e.Reason, e.Correction = "property BalanceResourcesEnabled is false",
+			"Set it to true, or place and delete replicas manually."
 		return []v1.Explanation{e}
 	}
 	reason, notBefore := placement.BalanceBlockers(w, d.Name)
-	e.Missing = "balancing runs every " + placement.BalanceInterval(w).String() + " and acts once the resource is stable"
+	e.Missing = "balancing runs every " + placement.BalanceInterval(w).
+		String() + " and acts once the resource is stable"
 	if !notBefore.IsZero() {
-		reason = append(reason, "replicas are not changed until "+formatTime(notBefore)+", according to property BalanceResourcesGracePeriod")
+		reason = append(reason, "replicas are not changed until "+formatTime(notBefore)+
+			", according to property BalanceResourcesGracePeriod")
 	}
 	e.Reason = strings.Join(reason, "; ")
 	return []v1.Explanation{e}
@@ -144,8 +157,11 @@ func explainBlockSizes(d *model.Definition) []v1.Explanation {
 		if size == "" {
 			continue
 		}
-		e := v1.Explanation{Object: "block size of " + describe.VolumeDefinitionName(d.Name, vd.Number), Observed: size + " bytes",
-			Reason: "no backing storage may have larger blocks"}
+		e := v1.Explanation{
+			Object:   "block size of " + describe.VolumeDefinitionName(d.Name, vd.Number),
+			Observed: size + " bytes",
+			Reason:   "no backing storage may have larger blocks",
+		}
 		if prop.IsTrue(vd.Props[keyFreezeBlock]) {
 			e.Reason += "; it is frozen because the volume has been used"
 		}

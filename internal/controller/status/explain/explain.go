@@ -30,7 +30,14 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 	out = append(out, explainReplicaCount(w, d)...)
 	for _, f := range flows.Waits(w, d) {
 		if f.Object != "" {
-			out = append(out, v1.Explanation{Object: f.Object, Desired: f.Desired, Observed: f.Observed, Missing: f.Missing, Reason: f.Reason, Correction: f.Correction})
+			out = append(out, v1.Explanation{
+				Object:     f.Object,
+				Desired:    f.Desired,
+				Observed:   f.Observed,
+				Missing:    f.Missing,
+				Reason:     f.Reason,
+				Correction: f.Correction,
+			})
 		}
 	}
 	out = append(out, explainDefinitionDeletion(w, d)...)
@@ -45,14 +52,21 @@ func Resource(w *model.World, d *model.Definition) []v1.Explanation {
 
 // Replica explains one replica.
 func Replica(w *model.World, d *model.Definition, r *model.Resource) v1.Explanation {
-	e := v1.Explanation{Object: describe.ResourceName(d.Name, r.Node), Desired: DesiredState(r), Missing: render.Pending(w, r)}
+	e := v1.Explanation{
+		Object:  describe.ResourceName(d.Name, r.Node),
+		Desired: DesiredState(r),
+		Missing: render.Pending(w, r),
+	}
 	if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok {
 		e.Observed = observedState(w, r, st)
 		if st.Problem != nil {
 			e.Reason, e.Correction = st.Problem.Cause, st.Problem.Correction
 		}
 	}
-	for _, explainer := range []func(*model.World, *model.Definition, *model.Resource) (string, string, string){explainReplicaDeletion, explainWorkflows, explainSkipDisk, explainIsolation, explainAutoDiskful, explainEviction, explainWarnings} {
+	for _, explainer := range []func(*model.World, *model.Definition, *model.Resource) (string, string, string){
+		explainReplicaDeletion, explainWorkflows, explainSkipDisk, explainIsolation, explainAutoDiskful,
+		explainEviction, explainWarnings,
+	} {
 		if missing, reason, fix := explainer(w, d, r); missing != "" {
 			e.Missing = join(e.Missing, missing)
 			e.Reason = join(e.Reason, reason)
@@ -118,29 +132,41 @@ func explainReplicaDeletion(w *model.World, d *model.Definition, r *model.Resour
 		return "", "", ""
 	}
 	if membership.IsDeletionDeferred(r) && r.Diskless != model.Diskful {
-		return "the deletion is deferred because quorum depends on this replica's vote", "another diskful replica is disconnected or its node is offline; without this vote, writes could stop",
-			"Bring the node of that replica back online; the deletion then continues automatically. Use 'node lost' for a node that is permanently lost."
+		return "the deletion is deferred because quorum depends on this replica's vote", "another diskful replica is " +
+				"disconnected or its node is offline; without this vote, writes could stop",
+			"Bring the node of that replica back online; the deletion then continues automatically. " +
+				"Use 'node lost' for a node that is permanently lost."
 	}
 	if membership.IsDeletionDeferred(r) && !w.Online(r.Node) {
-		return "the deletion is waiting for node '" + r.Node + "'", "its replica may be the only one with the latest data: no other replica is known to be UpToDate and to have been connected to it most recently",
-			"Bring the node back online and reconnect it to the other replicas. Deleting those replicas too, or running 'node lost " + r.Node + "', discards the data."
+		return "the deletion is waiting for node '" + r.Node + "'", "its replica may be the only one with the latest " +
+				"data: no other replica is known to be UpToDate and to have been connected to it most recently",
+			"Bring the node back online and reconnect it to the other replicas. Deleting those replicas too, " +
+				"or running 'node lost " + r.Node + "', discards the data."
 	}
 	if membership.IsDeletionDeferred(r) {
-		return "the deletion is deferred until another replica has the data: no remaining replica is connected and UpToDate", "this replica may be the only one with the latest data",
-			"Bring the node of a remaining replica back online, or activate that replica. Deleting those replicas too, or running 'node lost', discards the data."
+		return "the deletion is deferred until another replica has the data: " +
+				"no remaining replica is connected and UpToDate",
+			"this replica may be the only one with the latest data",
+			"Bring the node of a remaining replica back online, or activate that replica. " +
+				"Deleting those replicas too, or running 'node lost', discards the data."
 	}
 	if !w.Online(r.Node) {
-		return "the deletion is waiting for node '" + r.Node + "'", "only its satellite can confirm that the storage has been deleted",
+		return "the deletion is waiting for node '" + r.Node +
+				"'", "only its satellite can confirm that the storage has been deleted",
 			"Start the satellite, or use 'node lost " + r.Node + "' if the host is permanently lost."
 	}
 	if initiators := desired.Initiators(w, r); len(initiators) > 0 {
-		return "the deletion is waiting for the initiators on " + describe.NodeNames(initiators), "they use the volumes over NVMe", "Delete the resource on those nodes first."
+		return "the deletion is waiting for the initiators on " +
+				describe.NodeNames(initiators), "they use the volumes over NVMe",
+			"Delete the resource on those nodes first."
 	}
 	if replica.IsInUse(w, r) {
-		return "the deletion is waiting until the device is closed", "a process on the node has it open", "Unmount it or stop the application that uses it."
+		return "the deletion is waiting until the device is closed", "a process on the node has it open",
+			"Unmount it or stop the application that uses it."
 	}
 	if unsettled := replica.UnsettledNodes(w, d.Name, r.Node); len(unsettled) > 0 {
-		return "the deletion is waiting for " + describe.NodeNames(unsettled), "the other nodes must forget the replica first", ""
+		return "the deletion is waiting for " +
+			describe.NodeNames(unsettled), "the other nodes must forget the replica first", ""
 	}
 	return "", "", ""
 }
@@ -180,9 +206,14 @@ func explainReplicaCount(w *model.World, d *model.Definition) []v1.Explanation {
 	if have == g.PlaceCount() || !replica.CanReplicate(w, d) || d.DataLost != nil {
 		return nil
 	}
-	e := v1.Explanation{Object: describe.DefinitionName(d.Name), Desired: diskfulReplicas(g.PlaceCount()), Observed: diskfulReplicas(have)}
+	e := v1.Explanation{
+		Object:   describe.DefinitionName(d.Name),
+		Desired:  diskfulReplicas(g.PlaceCount()),
+		Observed: diskfulReplicas(have),
+	}
 	if have < g.PlaceCount() {
-		e.Missing, e.Correction = diskfulReplicas(g.PlaceCount()-have), "'explain placement' shows where they could be placed; 'resource-group adjust "+g.Name+"' places them now."
+		e.Missing, e.Correction = diskfulReplicas(g.PlaceCount()-have),
+			"'explain placement' shows where they could be placed; 'resource-group adjust "+g.Name+"' places them now."
 	}
 	return []v1.Explanation{e}
 }
@@ -203,7 +234,11 @@ func explainDefinitionDeletion(w *model.World, d *model.Definition) []v1.Explana
 	for r := range w.Resources.Under(d.Name) {
 		nodes = append(nodes, r.Node)
 	}
-	e := v1.Explanation{Object: describe.DefinitionName(d.Name), Desired: "to be removed", Missing: "the completion of its deletion"}
+	e := v1.Explanation{
+		Object:  describe.DefinitionName(d.Name),
+		Desired: "to be removed",
+		Missing: "the completion of its deletion",
+	}
 	if len(nodes) > 0 {
 		e.Reason = "there are still replicas on " + describe.NodeNames(nodes)
 	}
@@ -217,7 +252,12 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 		return nil
 	}
 	q := drbd.Quorum(in)
-	out := []v1.Explanation{{Object: "quorum of " + describe.DefinitionName(d.Name), Desired: q.Value, Observed: in.Current, Reason: q.Reason}}
+	out := []v1.Explanation{{
+		Object:   "quorum of " + describe.DefinitionName(d.Name),
+		Desired:  q.Value,
+		Observed: in.Current,
+		Reason:   q.Reason,
+	}}
 	t := drbd.Tiebreaker(in)
 	e := v1.Explanation{Object: "tiebreaker of " + describe.DefinitionName(d.Name), Desired: "none", Reason: t.Reason}
 	needed, _ := drbd.TiebreakerWanted(in)
@@ -225,11 +265,14 @@ func explainQuorum(w *model.World, d *model.Definition) []v1.Explanation {
 		e.Desired = "one"
 	}
 	e.Observed = "none"
-	if i := slices.IndexFunc(in.Members, func(m drbd.Member) bool { return m.Tiebreaker && !m.Deleting && !m.Inactive }); i >= 0 {
+	if i := slices.IndexFunc(in.Members, func(m drbd.Member) bool {
+		return m.Tiebreaker && !m.Deleting && !m.Inactive
+	}); i >= 0 {
 		e.Observed = "on node '" + in.Members[i].Node + "'"
 	}
 	if t.Action == drbd.TiebreakerCreate {
-		e.Missing, e.Correction = "a node for the tiebreaker", "Add a node with a satellite and DRBD; it is then used automatically."
+		e.Missing, e.Correction = "a node for the tiebreaker",
+			"Add a node with a satellite and DRBD; it is then used automatically."
 	}
 	return append(out, e)
 }

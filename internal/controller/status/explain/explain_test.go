@@ -28,13 +28,33 @@ func world(change func(tx *model.Tx)) *model.World {
 	tx.SetController(&model.Controller{Props: map[string]string{"DrbdOptions/AutoEvictAllowEviction": "True"}})
 	count := v1.FlexInt(2)
 	tx.PutGroup(&model.Group{Name: "g", Filter: v1.AutoSelectFilter{PlaceCount: &count}})
-	tx.PutDefinition(&model.Definition{Name: "web", UUID: "d", Group: "g", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-		Props: map[string]string{}, Volumes: []model.VolumeDefinition{{SizeKiB: 1024, Minor: 1000}}})
+	tx.PutDefinition(&model.Definition{
+		Name:    "web",
+		UUID:    "d",
+		Group:   "g",
+		Stack:   []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		Props:   map[string]string{},
+		Volumes: []model.VolumeDefinition{{SizeKiB: 1024, Minor: 1000}},
+	})
 	for _, n := range []string{"n1", "n2", "n3"} {
-		tx.PutNode(&model.Node{Name: n, UUID: n, Type: model.NodeSatellite, Active: "default", Interfaces: []model.NetInterface{{Name: "default", Address: "10.0.0.1"}}})
+		tx.PutNode(&model.Node{
+			Name:       n,
+			UUID:       n,
+			Type:       model.NodeSatellite,
+			Active:     "default",
+			Interfaces: []model.NetInterface{{Name: "default", Address: "10.0.0.1"}},
+		})
 		tx.PutPool(&model.Pool{Node: n, Name: "pool", Kind: v1.ProviderKindLvmThin})
-		tx.SetNodeStatus(&model.NodeStatus{Node: n, State: model.ConnOnline, Since: noon, Host: &model.HostInfo{Crypto: []string{"md5"},
-			LayerSet: map[v1.LayerType]bool{v1.LayerTypeDrbd: true, v1.LayerTypeStorage: true}, ProviderSet: map[v1.ProviderKind]bool{v1.ProviderKindLvmThin: true}}})
+		tx.SetNodeStatus(&model.NodeStatus{
+			Node:  n,
+			State: model.ConnOnline,
+			Since: noon,
+			Host: &model.HostInfo{
+				Crypto:      []string{"md5"},
+				LayerSet:    map[v1.LayerType]bool{v1.LayerTypeDrbd: true, v1.LayerTypeStorage: true},
+				ProviderSet: map[v1.ProviderKind]bool{v1.ProviderKindLvmThin: true},
+			},
+		})
 	}
 	change(tx)
 	// Make every status refer to the current instruction.
@@ -50,12 +70,30 @@ func world(change func(tx *model.Tx)) *model.World {
 }
 
 // putReplica adds a replica and its reported status.
-func putReplica(tx *model.Tx, node string, kind model.DisklessKind, disk string, modify func(r *model.Resource, st *model.ResourceStatus)) {
+func putReplica(
+	tx *model.Tx, node string, kind model.DisklessKind, disk string,
+	modify func(r *model.Resource, st *model.ResourceStatus),
+) {
 	created, no := noon, false
-	r := &model.Resource{Definition: "web", Node: node, UUID: node, Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, Diskless: kind, Created: &created,
-		Props: map[string]string{}, DRBD: &model.ReplicaDRBD{PeerSlots: 7}, Volumes: []model.Volume{{Pool: "pool", Created: true}}}
-	st := &model.ResourceStatus{Definition: "web", Node: node, Progress: model.ProgressReady, InUse: &no, DRBD: &link.DRBDReport{},
-		Volumes: []model.VolumeStatus{{UsableKiB: 1024, DiskState: disk}}}
+	r := &model.Resource{
+		Definition: "web",
+		Node:       node,
+		UUID:       node,
+		Stack:      []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		Diskless:   kind,
+		Created:    &created,
+		Props:      map[string]string{},
+		DRBD:       &model.ReplicaDRBD{PeerSlots: 7},
+		Volumes:    []model.Volume{{Pool: "pool", Created: true}},
+	}
+	st := &model.ResourceStatus{
+		Definition: "web",
+		Node:       node,
+		Progress:   model.ProgressReady,
+		InUse:      &no,
+		DRBD:       &link.DRBDReport{},
+		Volumes:    []model.VolumeStatus{{UsableKiB: 1024, DiskState: disk}},
+	}
 	if modify != nil {
 		modify(r, st)
 	}
@@ -88,7 +126,11 @@ var cases = map[string]func(tx *model.Tx){
 	"quorum-by-user": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		modifyDefinition(tx, func(d *model.Definition) {
-			d.Props = map[string]string{"DrbdOptions/Resource/quorum": "off", "Internal/Drbd/QuorumSetBy": "user", "DrbdOptions/Net/verify-alg": "sha256"}
+			d.Props = map[string]string{
+				"DrbdOptions/Resource/quorum": "off",
+				"Internal/Drbd/QuorumSetBy":   "user",
+				"DrbdOptions/Net/verify-alg":  "sha256",
+			}
 		})
 	},
 	"quorum-old-drbd": func(tx *model.Tx) {
@@ -113,27 +155,43 @@ var cases = map[string]func(tx *model.Tx){
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		putReplica(tx, "n2", model.Diskful, "UpToDate", nil)
 		putReplica(tx, "n3", model.DRBDDiskless, "Diskless", inUseSinceNoon)
-		modifyDefinition(tx, func(d *model.Definition) { d.Props = map[string]string{"DrbdOptions/auto-diskful": "30"} })
+		modifyDefinition(tx, func(d *model.Definition) {
+			d.Props = map[string]string{"DrbdOptions/auto-diskful": "30"}
+		})
 	},
 	"auto-evict": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		putReplica(tx, "n2", model.Diskful, "UpToDate", nil)
-		tx.SetNodeStatus(&model.NodeStatus{Node: "n2", State: model.ConnOffline, Reason: "no route to host", Since: noon})
+		tx.SetNodeStatus(&model.NodeStatus{
+			Node:   "n2",
+			State:  model.ConnOffline,
+			Reason: "no route to host",
+			Since:  noon,
+		})
 	},
 	"evicted": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
-		putReplica(tx, "n2", model.Diskful, "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) { r.Inactive = true })
+		putReplica(tx, "n2", model.Diskful, "UpToDate", func(r *model.Resource, _ *model.ResourceStatus) {
+			r.Inactive = true
+		})
 		n, _ := tx.Nodes.Get("n2")
 		next := *n
 		next.Evicted = true
 		tx.PutNode(&next)
-		tx.SetNodeStatus(&model.NodeStatus{Node: "n2", State: model.ConnOffline, Reason: "no route to host", Since: noon})
+		tx.SetNodeStatus(&model.NodeStatus{
+			Node:   "n2",
+			State:  model.ConnOffline,
+			Reason: "no route to host",
+			Since:  noon,
+		})
 	},
 	"skip-disk": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		putReplica(tx, "n2", model.Diskful, "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
 			r.Props["DrbdOptions/SkipDisk"] = "True"
-			st.DRBD.Warnings = []string{"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers."}
+			st.DRBD.Warnings = []string{
+				"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers.",
+			}
 		})
 	},
 	"isolated": func(tx *model.Tx) {
@@ -141,19 +199,26 @@ var cases = map[string]func(tx *model.Tx){
 		putReplica(tx, "n2", model.Diskful, "Diskless", func(r *model.Resource, st *model.ResourceStatus) {
 			r.Props["DrbdOptions/SkipDisk"] = "True"
 			r.DRBD.Membership.Isolated = []model.Isolation{{Node: "n1", Reason: model.IsolationOldData}}
-			st.DRBD.Warnings = []string{"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers."}
+			st.DRBD.Warnings = []string{
+				"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers.",
+			}
 		})
 	},
 	"option-omitted": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", func(_ *model.Resource, st *model.ResourceStatus) {
-			st.DRBD.Warnings = []string{"DRBD's net option tls is omitted: it requires drbd-utils 9.26.0, but the node has 9.22.0."}
+			st.DRBD.Warnings = []string{
+				"DRBD's net option tls is omitted: it requires drbd-utils 9.26.0, but the node has 9.22.0.",
+			}
 		})
 		putReplica(tx, "n2", model.Diskful, "UpToDate", nil)
 	},
 	"balance-off": func(tx *model.Tx) {
 		putReplica(tx, "n1", model.Diskful, "UpToDate", nil)
 		modifyDefinition(tx, func(d *model.Definition) {
-			d.Props = map[string]string{"BalanceResourcesEnabled": "false", "DrbdOptions/auto-verify-algo-disable": "true"}
+			d.Props = map[string]string{
+				"BalanceResourcesEnabled":              "false",
+				"DrbdOptions/auto-verify-algo-disable": "true",
+			}
 		})
 	},
 	"balance-grace-period": func(tx *model.Tx) {
@@ -185,7 +250,8 @@ func TestExplanations(t *testing.T) {
 			var b strings.Builder
 			for _, e := range explain.Resource(w, d) {
 				fmt.Fprintf(&b, "%s\n", e.Object)
-				for _, f := range [][2]string{{"desired", e.Desired}, {"observed", e.Observed}, {"missing", e.Missing}, {"reason", e.Reason}, {"correction", e.Correction}} {
+				for _, f := range [][2]string{{"desired", e.Desired}, {"observed", e.Observed}, {"missing", e.Missing},
+					{"reason", e.Reason}, {"correction", e.Correction}} {
 					if f[1] != "" {
 						fmt.Fprintf(&b, "    %s: %s\n", f[0], f[1])
 					}

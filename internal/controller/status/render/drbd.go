@@ -21,15 +21,25 @@ func drbdDefinition(w *model.World, d *model.Definition) *v1.DrbdResourceDefinit
 	if d.DRBD.Port > 0 {
 		port = int32(d.DRBD.Port)
 	}
-	return &v1.DrbdResourceDefinitionLayer{PeerSlots: int32(drbdalloc.PeerSlots(w, d, nil)), AlStripes: drbd.DefaultALStripes,
-		AlStripeSizeKiB: drbd.DefaultALStripeSizeKiB, Port: port, TransportType: cmp.Or(d.DRBD.Transport, defaultTransport)}
+	return &v1.DrbdResourceDefinitionLayer{
+		PeerSlots:       int32(drbdalloc.PeerSlots(w, d, nil)),
+		AlStripes:       drbd.DefaultALStripes,
+		AlStripeSizeKiB: drbd.DefaultALStripeSizeKiB,
+		Port:            port,
+		TransportType:   cmp.Or(d.DRBD.Transport, defaultTransport),
+	}
 }
 
 // drbdResource renders the DRBD layer of a replica with the state that its satellite reported.
 func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus) *v1.DrbdResource {
 	def := drbdDefinition(w, d)
-	out := &v1.DrbdResource{DRBDResourceDefinition: def, PeerSlots: def.PeerSlots, AlStripes: drbd.DefaultALStripes, AlSize: drbd.DefaultALStripeSizeKiB,
-		Flags: drbdFlags(d, r)}
+	out := &v1.DrbdResource{
+		DRBDResourceDefinition: def,
+		PeerSlots:              def.PeerSlots,
+		AlStripes:              drbd.DefaultALStripes,
+		AlSize:                 drbd.DefaultALStripeSizeKiB,
+		Flags:                  drbdFlags(d, r),
+	}
 	if r.DRBD != nil {
 		out.NodeID, out.PeerSlots = int32(r.DRBD.NodeID), int32(r.DRBD.PeerSlots)
 		for _, p := range r.DRBD.Ports {
@@ -48,7 +58,10 @@ func drbdResource(w *model.World, d *model.Definition, r *model.Resource, st *mo
 		if out.Connections == nil {
 			out.Connections = map[string]v1.DrbdConnection{}
 		}
-		out.Connections[l.Peer] = v1.DrbdConnection{Connected: l.State == drbd.Connected, Message: connectionMessage(l.State)}
+		out.Connections[l.Peer] = v1.DrbdConnection{
+			Connected: l.State == drbd.Connected,
+			Message:   connectionMessage(l.State),
+		}
 	}
 	return out
 }
@@ -146,7 +159,7 @@ func volumeFlags(d *model.Definition, r *model.Resource, v model.Volume, vs mode
 	if vd.Deleting != nil {
 		out = append(out, "DELETE")
 	}
-	if r.Deleting != nil || membership.IsDiskless(r) && model.HasLayer(r.Stack, v1.LayerTypeDrbd) {
+	if r.Deleting != nil || (membership.IsDiskless(r) && model.HasLayer(r.Stack, v1.LayerTypeDrbd)) {
 		return out
 	}
 	tooSmall := !vd.Gross && vs.UsableKiB > 0 && vs.UsableKiB < vd.SizeKiB

@@ -23,7 +23,10 @@ func effectiveProps(w *model.World, d *model.Definition, r *model.Resource) map[
 	if !ok {
 		return nil
 	}
-	out := &v1.EffectivePropertiesMapValue{PropertyWithDescription: v1.PropertyWithDescription{Type: string(e.Class), Value: e.Value}}
+	out := &v1.EffectivePropertiesMapValue{PropertyWithDescription: v1.PropertyWithDescription{
+		Type:  string(e.Class),
+		Value: e.Value,
+	}}
 	for _, f := range e.Overridden {
 		out.Other = append(out.Other, v1.PropertyWithDescription{Type: string(f.Class), Value: f.Value})
 	}

@@ -26,7 +26,9 @@ func layerObject(w *model.World, d *model.Definition, r *model.Resource) *v1.Res
 	return top
 }
 
-func layerNode(w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus, kind v1.LayerType) v1.ResourceLayer {
+func layerNode(
+	w *model.World, d *model.Definition, r *model.Resource, st *model.ResourceStatus, kind v1.LayerType,
+) v1.ResourceLayer {
 	node := v1.ResourceLayer{Type: kind}
 	switch kind {
 	case v1.LayerTypeStorage:
@@ -74,7 +76,10 @@ func part(v model.Volume, suffix string) *model.VolumePart {
 }
 
 // eachVolume renders all volumes of a replica at one layer.
-func eachVolume[T any](r *model.Resource, st *model.ResourceStatus, kind v1.LayerType, render func(model.Volume, model.VolumeStatus, model.LayerStatus) T) []T {
+func eachVolume[T any](
+	r *model.Resource, st *model.ResourceStatus, kind v1.LayerType,
+	render func(model.Volume, model.VolumeStatus, model.LayerStatus) T,
+) []T {
 	var out []T
 	for _, v := range r.Volumes {
 		vs, _ := st.Volume(v.Number)

@@ -24,7 +24,9 @@ func Leftovers(rs []link.DRBDRunning) string {
 	if more := len(rs) - maxListed; more > 0 {
 		text += " and " + strconv.Itoa(more) + " more"
 	}
-	return "DRBD is running resources on this node for which the cluster has no replica: " + text + ". Holdfast does not touch them, and new volumes get other minor numbers and ports. " +
-		"They may hold data that exists nowhere else, especially after an old backup of the controller's database was restored. Inspect them " +
+	return "DRBD is running resources on this node for which the cluster has no replica: " + text +
+		". Holdfast does not touch them, and new volumes get other minor numbers and ports. " +
+		"They may hold data that exists nowhere else, especially after an old backup of the controller's database " +
+		"was restored. Inspect them " +
 		"before you stop one with 'drbdsetup down', and reconnect the node afterwards."
 }

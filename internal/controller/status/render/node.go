@@ -10,7 +10,14 @@ import (
 
 // Node renders a node with its connection state.
 func Node(w *model.World, n *model.Node) v1.Node {
-	out := v1.Node{Name: n.Name, Type: string(n.Type), Props: Props(NodeProps(n)), UUID: n.UUID, Flags: nodeFlags(n), Platform: "LINUX"}
+	out := v1.Node{
+		Name:     n.Name,
+		Type:     string(n.Type),
+		Props:    Props(NodeProps(n)),
+		UUID:     n.UUID,
+		Flags:    nodeFlags(n),
+		Platform: "LINUX",
+	}
 	for _, i := range n.Interfaces {
 		out.NetInterfaces = append(out.NetInterfaces, Interface(n, i))
 	}
@@ -90,7 +97,13 @@ func nodeFlags(n *model.Node) []string {
 // Interface renders a network interface.
 func Interface(n *model.Node, i model.NetInterface) v1.NetInterface {
 	active := model.Key(n.Active) == model.Key(i.Name)
-	out := v1.NetInterface{Name: i.Name, Address: i.Address, UUID: i.UUID, SatelliteEncryptionType: i.Encryption, IsActive: &active}
+	out := v1.NetInterface{
+		Name:                    i.Name,
+		Address:                 i.Address,
+		UUID:                    i.UUID,
+		SatelliteEncryptionType: i.Encryption,
+		IsActive:                &active,
+	}
 	if i.Port != 0 {
 		p := v1.FlexInt(i.Port)
 		out.SatellitePort = &p

@@ -12,9 +12,18 @@ import (
 
 // Pool renders a storage pool with its capacity.
 func Pool(w *model.World, p *model.Pool) v1.StoragePool {
-	out := v1.StoragePool{StoragePoolName: p.Name, NodeName: p.Node, ProviderKind: p.Kind, Props: Props(p.Props), UUID: p.UUID,
-		StaticTraits: traits(p), SupportsSnapshots: capability.Of(p.Kind).Has(capability.Snapshots), FreeSpaceMgrName: spaceName(p),
-		SharedSpace: p.SharedSpace, ExternalLocking: p.ExternalLocking}
+	out := v1.StoragePool{
+		StoragePoolName:   p.Name,
+		NodeName:          p.Node,
+		ProviderKind:      p.Kind,
+		Props:             Props(p.Props),
+		UUID:              p.UUID,
+		StaticTraits:      traits(p),
+		SupportsSnapshots: capability.Of(p.Kind).Has(capability.Snapshots),
+		FreeSpaceMgrName:  spaceName(p),
+		SharedSpace:       p.SharedSpace,
+		ExternalLocking:   p.ExternalLocking,
+	}
 	if p.Diskless() {
 		unlimited := int64(math.MaxInt64)
 		out.FreeCapacity, out.TotalCapacity = &unlimited, &unlimited
@@ -31,8 +40,10 @@ func Pool(w *model.World, p *model.Pool) v1.StoragePool {
 
 func poolReports(w *model.World, p *model.Pool, st *model.PoolStatus) []v1.ApiCallRc {
 	if !w.Online(p.Node) {
-		f := apierror.New(v1.WarnNotConnected, "No active connection to satellite '%s'; the free space shown is the last known value.", p.Node).
-			Because("%s", describe.OfflineReason(w, p.Node)).Fix("See 'node list'. The controller reconnects automatically.")
+		f := apierror.New(v1.WarnNotConnected,
+			"No active connection to satellite '%s'; the free space shown is the last known value.", p.Node).
+			Because("%s", describe.OfflineReason(w, p.Node)).
+			Fix("See 'node list'. The controller reconnects automatically.")
 		return []v1.ApiCallRc{f.RC()}
 	}
 	if st != nil && st.Problem != nil {
@@ -72,7 +83,13 @@ func Group(g *model.Group) v1.ResourceGroup {
 	if len(f.StoragePoolList) == 1 {
 		f.StoragePool = f.StoragePoolList[0]
 	}
-	out := v1.ResourceGroup{Name: g.Name, Description: g.Description, Props: Props(g.Props), UUID: g.UUID, SelectFilter: &f}
+	out := v1.ResourceGroup{
+		Name:         g.Name,
+		Description:  g.Description,
+		Props:        Props(g.Props),
+		UUID:         g.UUID,
+		SelectFilter: &f,
+	}
 	if g.PeerSlots > 0 {
 		n := v1.FlexInt(g.PeerSlots)
 		out.PeerSlots = &n

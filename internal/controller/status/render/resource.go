@@ -16,8 +16,15 @@ import (
 // Resource renders a replica without its volumes.
 func Resource(w *model.World, r *model.Resource) v1.Resource {
 	d, _ := w.Definitions.Get(r.Definition)
-	out := v1.Resource{Name: r.Definition, NodeName: r.Node, Props: Props(ResourceProps(r)), Flags: resourceFlags(w, r), UUID: r.UUID,
-		LayerObject: layerObject(w, d, r), EffectiveProps: effectiveProps(w, d, r)}
+	out := v1.Resource{
+		Name:           r.Definition,
+		NodeName:       r.Node,
+		Props:          Props(ResourceProps(r)),
+		Flags:          resourceFlags(w, r),
+		UUID:           r.UUID,
+		LayerObject:    layerObject(w, d, r),
+		EffectiveProps: effectiveProps(w, d, r),
+	}
 	if r.Created != nil {
 		out.CreateTimestamp = r.Created.UnixMilli()
 	}
@@ -158,7 +165,8 @@ func Volume(w *model.World, d *model.Definition, r *model.Resource, v model.Volu
 		out.Reports = []v1.ApiCallRc{*st.Problem}
 	}
 	if isLocked(w, r, vs) {
-		f := apierror.New(v1.WarnNotFoundCryptKey, "Volume %d of resource '%s' on node '%s' is locked.", v.Number, r.Definition, r.Node).
+		f := apierror.New(v1.WarnNotFoundCryptKey, "Volume %d of resource '%s' on node '%s' is locked.",
+			v.Number, r.Definition, r.Node).
 			Because("the master passphrase has not been entered since the controller was started").
 			Fix("Enter it with 'encryption enter-passphrase'.")
 		out.Reports = append(out.Reports, f.RC())

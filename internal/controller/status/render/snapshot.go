@@ -10,8 +10,16 @@ const flagFailed = "FAILED_DEPLOYMENT"
 
 // Snapshot renders a snapshot.
 func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
-	out := v1.Snapshot{Name: s.Name, ResourceName: s.Definition, UUID: s.UUID, Props: Props(s.Props), SnapshotDefinitionProps: Props(s.Props),
-		Nodes: []string{}, Snapshots: []v1.SnapshotNode{}, VolumeDefinitions: []v1.SnapshotVolumeDefinition{}}
+	out := v1.Snapshot{
+		Name:                    s.Name,
+		ResourceName:            s.Definition,
+		UUID:                    s.UUID,
+		Props:                   Props(s.Props),
+		SnapshotDefinitionProps: Props(s.Props),
+		Nodes:                   []string{},
+		Snapshots:               []v1.SnapshotNode{},
+		VolumeDefinitions:       []v1.SnapshotVolumeDefinition{},
+	}
 	if d, ok := w.Definitions.Get(s.Definition); ok {
 		out.ResourceName, out.ResourceDefinitionProps = d.Name, Props(d.Props)
 	}
@@ -41,13 +49,21 @@ func Snapshot(w *model.World, s *model.SnapshotDefinition) v1.Snapshot {
 		out.Flags = append(out.Flags, "AUTO_SNAPSHOT")
 	}
 	for _, v := range s.Volumes {
-		out.VolumeDefinitions = append(out.VolumeDefinitions, v1.SnapshotVolumeDefinition{VolumeNumber: int32(v.Number), SizeKiB: v.SizeKiB})
+		out.VolumeDefinitions = append(out.VolumeDefinitions, v1.SnapshotVolumeDefinition{
+			VolumeNumber: int32(v.Number),
+			SizeKiB:      v.SizeKiB,
+		})
 	}
 	return out
 }
 
 func snapshotNode(s *model.SnapshotDefinition, n model.SnapshotNode) v1.SnapshotNode {
-	out := v1.SnapshotNode{SnapshotName: s.Name, NodeName: n.Node, UUID: n.UUID, SnapshotVolumes: []v1.SnapshotVolumeNode{}}
+	out := v1.SnapshotNode{
+		SnapshotName:    s.Name,
+		NodeName:        n.Node,
+		UUID:            n.UUID,
+		SnapshotVolumes: []v1.SnapshotVolumeNode{},
+	}
 	if n.Created != nil {
 		out.CreateTimestamp = n.Created.UnixMilli()
 	}

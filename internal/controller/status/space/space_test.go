@@ -30,7 +30,13 @@ func fillingPool(t *testing.T, days int) *model.World {
 	for hour := range 24 * days {
 		now := start.Add(time.Duration(hour) * time.Hour)
 		do(now, func(tx *model.Tx) {
-			tx.SetPoolStatus(&model.PoolStatus{Node: "n1", Pool: "pool", Known: true, TotalKiB: 1000 << 10, FreeKiB: (900 - int64(hour)) << 10})
+			tx.SetPoolStatus(&model.PoolStatus{
+				Node:     "n1",
+				Pool:     "pool",
+				Known:    true,
+				TotalKiB: 1000 << 10,
+				FreeKiB:  (900 - int64(hour)) << 10,
+			})
 			space.Record(tx)
 		})
 		if space.IsDue(w, now.Add(20*time.Minute)) {

@@ -64,20 +64,29 @@ type metadata struct {
 
 // connect returns a client for the API server.
 func connect(src store.Source) (*apiClient, error) {
-	a := &apiClient{namespace: "default", http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: maxParallelReads, DialContext: (&net.Dialer{Timeout: attemptTimeout}).DialContext}}}
+	a := &apiClient{
+		namespace: "default",
+		http: &http.Client{Transport: &http.Transport{
+			MaxIdleConnsPerHost: maxParallelReads,
+			DialContext:         (&net.Dialer{Timeout: attemptTimeout}).DialContext,
+		}},
+	}
 	if address := strings.TrimPrefix(strings.TrimPrefix(src.URL, Scheme), ":"); address != "" {
 		u, err := url.Parse(address)
 		if err != nil || u.Host == "" || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 			return nil, apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").
-				Because("db.connection_url is neither k8s nor k8s:http://HOST:PORT").Fix("Use k8s in a pod. Otherwise append the address that 'kubectl proxy' prints.")
+				Because("db.connection_url is neither k8s nor k8s:http://HOST:PORT").
+				Fix("Use k8s in a pod. Otherwise append the address that 'kubectl proxy' prints.")
 		}
-		a.base, a.namespace = strings.TrimRight(u.Scheme+"://"+u.Host+u.Path, "/"), cmp.Or(u.Query().Get("namespace"), a.namespace)
+		a.base, a.namespace = strings.TrimRight(u.Scheme+"://"+u.Host+u.Path, "/"), cmp.Or(u.Query().Get("namespace"),
+			a.namespace)
 		return a, nil
 	}
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" {
 		return nil, apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").
-			Because("db.connection_url is k8s, but the controller is not running in a Kubernetes pod").Fix("Configure another database, or remove db.connection_url to use the file db.path.")
+			Because("db.connection_url is k8s, but the controller is not running in a Kubernetes pod").
+			Fix("Configure another database, or remove db.connection_url to use the file db.path.")
 	}
 	caCert, err := os.ReadFile(serviceAccountDir + "ca.crt")
 	namespace, err2 := os.ReadFile(serviceAccountDir + "namespace")
@@ -87,7 +96,8 @@ func connect(src store.Source) (*apiClient, error) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(caCert)
 	a.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	a.base, a.namespace, a.tokenFile = "https://"+net.JoinHostPort(host, port), strings.TrimSpace(string(namespace)), serviceAccountDir+"token"
+	a.base, a.namespace, a.tokenFile = "https://"+net.JoinHostPort(host, port), strings.TrimSpace(string(namespace)),
+		serviceAccountDir+"token"
 	return a, nil
 }
 
@@ -197,7 +207,8 @@ func (a *apiClient) list(ctx context.Context) ([]metadata, error) {
 			Metadata metadata `json:"metadata"`
 		} `json:"items"`
 	}
-	err := a.request(ctx, http.MethodGet, a.collectionPath(), "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", nil, &list)
+	err := a.request(ctx, http.MethodGet, a.collectionPath(),
+		"application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", nil, &list)
 	var out []metadata
 	for _, i := range list.Items {
 		out = append(out, i.Metadata)
@@ -216,10 +227,28 @@ func (a *apiClient) names(ctx context.Context) ([]string, error) {
 
 // createCRD creates the CustomResourceDefinition.
 func (a *apiClient) createCRD(ctx context.Context) error {
-	schema := map[string]any{"type": "object", "properties": map[string]any{"head": map[string]string{"type": "string"}, "data": map[string]string{"type": "string", "format": "byte"}}}
-	return a.request(ctx, http.MethodPost, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", asJSON, map[string]any{
-		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": map[string]string{"name": plural + "." + group},
-		"spec": map[string]any{"group": group, "scope": "Namespaced", "names": map[string]string{"kind": kind, "plural": plural},
-			"versions": []any{map[string]any{"name": "v1", "served": true, "storage": true, "schema": map[string]any{"openAPIV3Schema": schema}}}},
-	}, nil)
+	schema := map[string]any{
+		"type": "object",
+		"properties": map[string]any{
+			"head": map[string]string{"type": "string"},
+			"data": map[string]string{"type": "string", "format": "byte"},
+		},
+	}
+	return a.request(ctx, http.MethodPost, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", asJSON,
+		map[string]any{
+			"apiVersion": "apiextensions.k8s.io/v1",
+			"kind":       "CustomResourceDefinition",
+			"metadata":   map[string]string{"name": plural + "." + group},
+			"spec": map[string]any{
+				"group": group,
+				"scope": "Namespaced",
+				"names": map[string]string{"kind": kind, "plural": plural},
+				"versions": []any{map[string]any{
+					"name":    "v1",
+					"served":  true,
+					"storage": true,
+					"schema":  map[string]any{"openAPIV3Schema": schema},
+				}},
+			},
+		}, nil)
 }

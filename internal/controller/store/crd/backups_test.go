@@ -36,7 +36,10 @@ func TestBackups(t *testing.T) {
 	_, _ = rand.Read(export)
 	write := func(at time.Time) {
 		t.Helper()
-		if _, err := archive.Write(t.Context(), at, func(w io.Writer) error { _, err := w.Write(export); return err }); err != nil {
+		if _, err := archive.Write(t.Context(), at, func(w io.Writer) error {
+			_, err := w.Write(export)
+			return err
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}

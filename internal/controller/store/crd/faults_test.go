@@ -93,7 +93,8 @@ func TestCollector(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, d, renew := newMergedDB(t)
-				s.serve(http.MethodPost, "", object{Metadata: metadata{Name: "holdfast-holdfast"}}) // the head of another database
+				// the head of another database
+				s.serve(http.MethodPost, "", object{Metadata: metadata{Name: "holdfast-holdfast"}})
 				time.Sleep(collectInterval)
 				synctest.Wait()
 				tc.event(s, d, renew)

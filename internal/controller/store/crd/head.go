@@ -126,7 +126,8 @@ func (d *DB) readHead(ctx context.Context) (*head, error) {
 	}
 	if h.Format != format {
 		return nil, apierror.New(v1.FailSQL, "The database in Kubernetes cannot be used by this version of Holdfast.").
-			Because("its format is %d; this version supports %d", h.Format, format).Fix("Start the newer version again.")
+			Because("its format is %d; this version supports %d", h.Format, format).
+			Fix("Start the newer version again.")
 	}
 	h.tail, err = unpack(h.Tail)
 	return h, err
@@ -137,6 +138,9 @@ func (d *DB) writeHead(ctx context.Context, h *head) (err error) {
 	if h.Tail, err = pack(h.tail); err != nil {
 		return err
 	}
-	h.version, err = d.api.write(ctx, http.MethodPut, d.name, object{Metadata: metadata{Version: h.version}, Head: h.text()})
+	h.version, err = d.api.write(ctx, http.MethodPut, d.name, object{
+		Metadata: metadata{Version: h.version},
+		Head:     h.text(),
+	})
 	return err
 }

@@ -55,7 +55,9 @@ func (d *DB) Announce(ctx context.Context, l store.Lease, notice []byte) error {
 }
 
 // Advance implements store.Shared.
-func (d *DB) Advance(ctx context.Context, l store.Lease, rev, epoch uint64) (next store.Lease, nextRev uint64, err error) {
+func (d *DB) Advance(
+	ctx context.Context, l store.Lease, rev, epoch uint64,
+) (next store.Lease, nextRev uint64, err error) {
 	err = d.updateHead(ctx, func(_ context.Context, h *head) error {
 		if err := store.Lease(h.Lease).Fence(l); err != nil {
 			return err

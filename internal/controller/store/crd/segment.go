@@ -38,7 +38,8 @@ func (d *DB) seal(ctx context.Context, entries []entry) (segment, error) {
 	id := strings.ToLower(rand.Text())
 	for part := range slices.Chunk(data, chunkBytes) {
 		name := fmt.Sprintf("%s-%s-%d", d.name, id, len(p.Chunks))
-		if _, err := d.api.write(ctx, http.MethodPost, name, object{Data: part}); err != nil && !hasStatus(err, conflict) {
+		if _, err := d.api.write(ctx, http.MethodPost, name, object{Data: part}); err != nil &&
+			!hasStatus(err, conflict) {
 			return p, err
 		}
 		p.Chunks = append(p.Chunks, name)
@@ -94,12 +95,19 @@ func (d *DB) content(ctx context.Context, h *head) (store.Snapshot, error) {
 		switch {
 		case e.Data == nil:
 		case !json.Valid(e.Data):
-			snap.Bad = append(snap.Bad, store.Bad{Kind: id.kind, Key: id.key, Reason: "the value in Kubernetes is not valid JSON", Lost: true})
+			snap.Bad = append(snap.Bad, store.Bad{
+				Kind:   id.kind,
+				Key:    id.key,
+				Reason: "the value in Kubernetes is not valid JSON",
+				Lost:   true,
+			})
 		default:
 			snap.Records = append(snap.Records, store.Record{Kind: id.kind, Key: id.key, Rev: e.Rev, Data: e.Data})
 		}
 	}
-	slices.SortFunc(snap.Records, func(a, b store.Record) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(snap.Records, func(a, b store.Record) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
+	})
 	return snap, nil
 }
 
@@ -165,7 +173,8 @@ func (d *DB) merge(ctx context.Context, l store.Lease) (more bool, err error) {
 			if err := store.Lease(h.Lease).Fence(l); err != nil {
 				return err
 			}
-			if start+mergeFanIn > len(h.Segments) || !slices.EqualFunc(h.Segments[start:start+mergeFanIn], old, func(a, b segment) bool { return slices.Equal(a.Chunks, b.Chunks) }) {
+			if start+mergeFanIn > len(h.Segments) || !slices.EqualFunc(h.Segments[start:start+mergeFanIn], old,
+				func(a, b segment) bool { return slices.Equal(a.Chunks, b.Chunks) }) {
 				return errors.New("another controller has already merged the segments")
 			}
 			h.Segments = slices.Replace(h.Segments, start, start+mergeFanIn, merged)

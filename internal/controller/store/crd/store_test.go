@@ -61,7 +61,11 @@ func testFewObjects(t *testing.T, src store.Source) {
 	}
 	data := []byte(`"` + strings.Repeat("x", tailBytes/4) + `"`)
 	for rev := range uint64(400) {
-		if _, err := d.Apply(t.Context(), l, rev, []store.Change{{Kind: "k", Key: fmt.Sprint(rev % 10), Data: data}}); err != nil {
+		if _, err := d.Apply(t.Context(), l, rev, []store.Change{{
+			Kind: "k",
+			Key:  fmt.Sprint(rev % 10),
+			Data: data,
+		}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -70,7 +70,7 @@ func (d *DB) retry(ctx context.Context, f func(context.Context) error) error {
 	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		err := f(ctx)
 		sent = sent || isRetryable(err)
-		if err == nil || !isRetryable(err) && !errors.Is(err, errRetry) {
+		if err == nil || (!isRetryable(err) && !errors.Is(err, errRetry)) {
 			return store.Outcome(err, sent)
 		}
 		select {
@@ -94,13 +94,15 @@ func isDenied(err error) bool {
 	return hasStatus(err, http.StatusForbidden) || hasStatus(err, http.StatusUnauthorized)
 }
 
-const permissionHint = "Grant the controller's service account full access to " + plural + "." + group + " in its namespace, and permission to create customresourcedefinitions once."
+const permissionHint = "Grant the controller's service account full access to " + plural + "." + group +
+	" in its namespace, and permission to create customresourcedefinitions once."
 
 func (d *DB) openError(err error) error {
 	if _, ok := apierror.As(err); ok {
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").Because("%v", err).Wrap(err)
+	f := apierror.New(v1.FailSQL, "The controller's database in Kubernetes cannot be used.").
+		Because("%v", err).Wrap(err)
 	if isDenied(err) {
 		return f.Fix("%s", permissionHint)
 	}
@@ -110,7 +112,8 @@ func (d *DB) openError(err error) error {
 // damagedError returns the error for objects that are missing from the database.
 func (d *DB) damagedError(cause string) error {
 	return apierror.New(v1.FailSQL, "The controller's database in Kubernetes is damaged.").Because("%s", cause).
-		Fix("Restore the objects of kind %s in namespace %s from a Kubernetes backup. Alternatively, delete all of them and run 'holdfast-controller db import' with a database backup.", kind, d.api.namespace)
+		Fix("Restore the objects of kind %s in namespace %s from a Kubernetes backup. Alternatively, "+
+			"delete all of them and run 'holdfast-controller db import' with a database backup.", kind, d.api.namespace)
 }
 
 // translateError converts a request error to an error of package store, or to an error that the user can act
@@ -124,9 +127,11 @@ func (d *DB) translateError(err error) error {
 	case errors.Is(err, store.ErrUnknownOutcome), !isRetryable(err) && !isDenied(err):
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").Because("Kubernetes: %v", err).Wrap(err)
+	f := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
+		Because("Kubernetes: %v", err).Wrap(err)
 	if isDenied(err) {
 		return f.Fix("%s", permissionHint)
 	}
-	return f.Fix("Check the API server at %s and run the command again. Nothing was changed.", d.api.base).WithStatus(http.StatusServiceUnavailable)
+	return f.Fix("Check the API server at %s and run the command again. Nothing was changed.",
+		d.api.base).WithStatus(http.StatusServiceUnavailable)
 }

@@ -43,7 +43,11 @@ func openFilled(t *testing.T, path string, n int) *sqlite.DB {
 	}
 	var cs []store.Change
 	for i := range n {
-		cs = append(cs, store.Change{Kind: "node", Key: fmt.Sprintf("é<%d>", i), Data: fmt.Appendf(nil, `{ "n": %d }`, i)})
+		cs = append(cs, store.Change{
+			Kind: "node",
+			Key:  fmt.Sprintf("é<%d>", i),
+			Data: fmt.Appendf(nil, `{ "n": %d }`, i),
+		})
 	}
 	if _, err := d.Apply(t.Context(), l, 0, cs); err != nil {
 		t.Fatal(err)
@@ -122,7 +126,8 @@ func TestExportImport(t *testing.T) {
 			t.Errorf("record %q is %s at %d of %d", r.Key, r.Data, r.Rev, got.Rev)
 		}
 	}
-	if _, err := dbadmin.Import(t.Context(), to, bytes.NewReader(text), false); err == nil || load(t, to).Rev != got.Rev {
+	if _, err := dbadmin.Import(t.Context(), to, bytes.NewReader(text), false); err == nil ||
+		load(t, to).Rev != got.Rev {
 		t.Errorf("a database with records was replaced without force: %v", err)
 	}
 	result, err = dbadmin.Import(t.Context(), to, bytes.NewReader(text), true)

@@ -81,7 +81,15 @@ func Write(w io.Writer, state store.Snapshot, asOf time.Time) error {
 
 // write streams the document by hand, so that record data is preserved byte for byte.
 func write(out *bufio.Writer, snap store.Snapshot, epoch uint64, bad []Problem, now time.Time) error {
-	head, err := json.Marshal(document{Format: Format, Version: Version, Rev: snap.Rev, Epoch: epoch, ExportedAt: now, Bad: bad, Records: []record{}})
+	head, err := json.Marshal(document{
+		Format:     Format,
+		Version:    Version,
+		Rev:        snap.Rev,
+		Epoch:      epoch,
+		ExportedAt: now,
+		Bad:        bad,
+		Records:    []record{},
+	})
 	if err != nil {
 		return err
 	}
@@ -95,7 +103,8 @@ func write(out *bufio.Writer, snap store.Snapshot, epoch uint64, bad []Problem, 
 		if i == 0 {
 			sep = ""
 		}
-		_, err3 := fmt.Fprintf(out, "%s\n{\"kind\":%s,\"key\":%s,\"rev\":%d,\"data\":%s}", sep, kind, key, r.Rev, r.Data)
+		_, err3 := fmt.Fprintf(out, "%s\n{\"kind\":%s,\"key\":%s,\"rev\":%d,\"data\":%s}",
+			sep, kind, key, r.Rev, r.Data)
 		if err := errors.Join(err1, err2, err3); err != nil {
 			return err
 		}
@@ -172,7 +181,8 @@ func notEmptyError(name string, snap store.Snapshot, doc document) error {
 // staleReason explains why the nodes may have changed since a document was exported. It returns "" if the
 // database being replaced shows no later change.
 func staleReason(before store.Snapshot, doc document) string {
-	origin := fmt.Sprintf("the definitions come from an export of %s UTC, at revision %d", doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
+	origin := fmt.Sprintf("the definitions come from an export of %s UTC, at revision %d",
+		doc.ExportedAt.UTC().Format(time.DateTime), doc.Rev)
 	switch {
 	case doc.final:
 	case before.Rev == 0:
@@ -182,7 +192,8 @@ func staleReason(before store.Snapshot, doc document) string {
 		// the nodes no longer followed.
 		return origin + ", the same revision as the replaced database; newer definitions may have changed the nodes"
 	case doc.Rev < before.Rev:
-		return fmt.Sprintf("%s, but the database was at revision %d: %s", origin, before.Rev, compare(before.Records, doc))
+		return fmt.Sprintf("%s, but the database was at revision %d: %s",
+			origin, before.Rev, compare(before.Records, doc))
 	}
 	return doc.safeModeReason
 }
@@ -220,7 +231,8 @@ func compare(stored []store.Record, doc document) string {
 	if names != "" {
 		names = " (" + names + ")"
 	}
-	return fmt.Sprintf("records missing from the export: %d%s; different in the export: %d; missing from the database: %d",
+	return fmt.Sprintf("records missing from the export: %d%s; different in the export: %d; "+
+		"missing from the database: %d",
 		len(missing), names, different, len(exported))
 }
 

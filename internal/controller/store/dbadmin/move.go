@@ -15,7 +15,9 @@ func (s Server) Move(ctx context.Context, r io.Reader, force bool) (ImportResult
 	return move(ctx, r, force, s.importDocument)
 }
 
-func move(ctx context.Context, r io.Reader, force bool, put func(context.Context, document, bool) (ImportResult, error)) (ImportResult, error) {
+func move(
+	ctx context.Context, r io.Reader, force bool, put func(context.Context, document, bool) (ImportResult, error),
+) (ImportResult, error) {
 	doc, err := parse(r)
 	if err != nil {
 		return ImportResult{}, err

@@ -67,8 +67,16 @@ func (s Server) Check(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	r := Report{Path: s.Name, Rev: snap.Rev, Records: len(snap.Records), Kinds: map[string]int{}, Epoch: lease.Epoch, Holder: lease.Holder,
-		Unresolved: problems(snap.Bad), server: true}
+	r := Report{
+		Path:       s.Name,
+		Rev:        snap.Rev,
+		Records:    len(snap.Records),
+		Kinds:      map[string]int{},
+		Epoch:      lease.Epoch,
+		Holder:     lease.Holder,
+		Unresolved: problems(snap.Bad),
+		server:     true,
+	}
 	if lease.Holder != "" {
 		r.Until = &lease.Until
 	}
@@ -110,7 +118,13 @@ func (s Server) Export(ctx context.Context, w io.Writer) (Report, error) {
 	if err = errors.Join(err, out.Flush()); err != nil {
 		return Report{}, fmt.Errorf("cannot write the export: %w", err)
 	}
-	return Report{Path: s.Name, OK: len(snap.Bad) == 0, Rev: snap.Rev, Records: len(snap.Records), Unresolved: problems(snap.Bad)}, nil
+	return Report{
+		Path:       s.Name,
+		OK:         len(snap.Bad) == 0,
+		Rev:        snap.Rev,
+		Records:    len(snap.Records),
+		Unresolved: problems(snap.Bad),
+	}, nil
 }
 
 // Import replaces the records in the database with the records of a document. A database that is not empty is

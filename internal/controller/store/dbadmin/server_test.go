@@ -63,13 +63,15 @@ func TestOldExportCausesSafeMode(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := dbadmin.Server{Name: "server", Store: mem.New(), BackupDir: t.TempDir()}
-	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err != nil || in.SafeModeReason == "" {
+	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err != nil ||
+		in.SafeModeReason == "" {
 		t.Fatalf("Import = %+v, %v", in, err)
 	}
 	if r, err := server.Check(t.Context()); err != nil || r.OK {
 		t.Errorf("Check = %+v, %v", r, err)
 	}
-	if _, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err == nil || !strings.Contains(err.Error(), "not empty") {
+	if _, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), false); err == nil ||
+		!strings.Contains(err.Error(), "not empty") {
 		t.Errorf("import into a non-empty database: %v", err)
 	}
 	if in, err := server.Import(t.Context(), bytes.NewReader(text.Bytes()), true); err != nil || in.Backup == "" {
@@ -113,10 +115,19 @@ func TestServerInUse(t *testing.T) {
 		_, err := s.Import(t.Context(), bytes.NewReader(text.Bytes()), true)
 		return err
 	}
-	if err := importInto(dbadmin.Server{Name: "server", Store: st, BackupDir: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "in use") {
+	if err := importInto(dbadmin.Server{
+		Name:      "server",
+		Store:     st,
+		BackupDir: t.TempDir(),
+	}); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("got %v", err)
 	}
-	if err := importInto(dbadmin.Server{Name: "server", Store: st, BackupDir: t.TempDir(), Displace: true}); err != nil {
+	if err := importInto(dbadmin.Server{
+		Name:      "server",
+		Store:     st,
+		BackupDir: t.TempDir(),
+		Displace:  true,
+	}); err != nil {
 		t.Errorf("import with Displace: %v", err)
 	}
 	if l, _, err := st.Leader(t.Context()); err != nil || l.Holder != "" {

@@ -28,7 +28,8 @@ func (r Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "Lease:        %s, epoch %d, until %s\n", r.Holder, r.Epoch, r.Until.UTC().Format(time.RFC3339))
 	}
 	if !r.server {
-		fmt.Fprintf(&b, "Size:         %d KiB, log %d KiB\nQuarantine:   %d\n", r.FileBytes/1024, r.LogBytes/1024, r.Quarantined)
+		fmt.Fprintf(&b, "Size:         %d KiB, log %d KiB\nQuarantine:   %d\n",
+			r.FileBytes/1024, r.LogBytes/1024, r.Quarantined)
 	}
 	writeList(&b, "Damage", r.Damage)
 	writeList(&b, "Missing", r.Losses)

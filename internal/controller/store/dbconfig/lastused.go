@@ -48,7 +48,8 @@ func CheckLastUsed(ctx context.Context, c *config.Controller) error {
 	if last == membersDatabase && current == localDatabase {
 		return apierror.New(v1.FailSQL, "This host was a member of a controller cluster, but is no longer a member.").
 			Because("%s no longer exists, and %s is empty or stale", MemberDir(c), c.DB.Path).
-			Fix("Join the cluster again with 'holdfast-controller member join', or disable the controller's unit. To use that file anyway, delete %s.", lastUsedFile(c))
+			Fix("Join the cluster again with 'holdfast-controller member join', or disable the controller's unit. "+
+				"To use that file anyway, delete %s.", lastUsedFile(c))
 	}
 	if last == localDatabase && !MemberDir(c).IsMember() {
 		if r, err := dbadmin.Check(ctx, c.DB.Path); err == nil && r.Kinds["node"] == 0 {
@@ -57,5 +58,6 @@ func CheckLastUsed(ctx context.Context, c *config.Controller) error {
 	}
 	return apierror.New(v1.FailSQL, "The configured database is not the database that the controller used last.").
 		Because("the cluster state was in %s, but db.connection_url refers to %s", last, current).
-		Fix("Restore the [db] section, start the controller, then change the section and run 'holdfast-controller db move'. If the new database already has the current cluster state, delete %s.", lastUsedFile(c))
+		Fix("Restore the [db] section, start the controller, then change the section and run 'holdfast-controller db "+
+			"move'. If the new database already has the current cluster state, delete %s.", lastUsedFile(c))
 }

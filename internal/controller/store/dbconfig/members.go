@@ -45,7 +45,8 @@ func InitMembers(ctx context.Context, c *config.Controller, address string) (str
 	if err := atomicfile.Rename(string(tmpDir), dir); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("The database is now in %s. Add other hosts with 'holdfast-controller member add NAME'.", dir), RecordLastUsed(c)
+	return fmt.Sprintf("The database is now in %s. Add other hosts with 'holdfast-controller member add NAME'.",
+		dir), RecordLastUsed(c)
 }
 
 // DissolveMembers copies the cluster state back to the SQLite file, and then renames the member directory.

@@ -21,8 +21,11 @@ var ErrDamaged = errors.New("the database is damaged")
 func Move(ctx context.Context, c, next *config.Controller, want string, force bool) (string, error) {
 	from := c.DB.RedactedURL()
 	if to := next.DB.RedactedURL(); to == from || to != want {
-		return "", apierror.New(v1.FailInvalidRequest, "The database was not moved.").Because("the controller uses %s, its settings specify %s, and the command's settings specify %s", from, to, want).
-			Fix("Configure the new database in the [db] section of the controller's own linstor.toml, and do not restart the controller.")
+		return "", apierror.New(v1.FailInvalidRequest, "The database was not moved.").
+			Because("the controller uses %s, its settings specify %s, and the command's settings specify %s",
+				from, to, want).
+			Fix("Configure the new database in the [db] section of the controller's own linstor.toml, " +
+				"and do not restart the controller.")
 	}
 	db, closeDB, err := Open(ctx, next)
 	if err != nil {
@@ -45,7 +48,9 @@ func Move(ctx context.Context, c, next *config.Controller, want string, force bo
 }
 
 // copyUnused copies the configured database, provided that it is intact and no controller is using it.
-func copyUnused(ctx context.Context, c *config.Controller, dst dbadmin.Database, force bool) (zero dbadmin.ImportResult, err error) {
+func copyUnused(
+	ctx context.Context, c *config.Controller, dst dbadmin.Database, force bool,
+) (zero dbadmin.ImportResult, err error) {
 	src, closeDB, err := Open(ctx, c)
 	if err != nil {
 		return zero, err
@@ -83,8 +88,9 @@ func CheckUnused(ctx context.Context, db dbadmin.Database) error {
 	if err != nil {
 		return err
 	}
-	if r.InUseBy != "" || shared && r.Holder != "" {
-		return fmt.Errorf("another controller is using %s; stop the other controllers first (if a controller was killed, start it and stop it again)", r.Path)
+	if r.InUseBy != "" || (shared && r.Holder != "") {
+		return fmt.Errorf("another controller is using %s; stop the other controllers first (if a controller was "+
+			"killed, start it and stop it again)", r.Path)
 	}
 	return nil
 }

@@ -34,7 +34,11 @@ func Opener(c *config.Controller, log *slog.Logger) (all.Opener, error) {
 	src := store.Source{URL: c.DB.URL, User: c.DB.User, Password: c.DB.Password, Prefix: c.DB.EtcdPrefix}
 	if pem := c.DB.PEM; pem != (config.Certificates{}) {
 		var err error
-		src.TLS, err = certs.Database(certs.Files{Certificate: c.ResolvePath(pem.Certificate), Key: c.ResolvePath(pem.Key), CA: c.ResolvePath(pem.CA)}, c.DB.KeyPassword)
+		src.TLS, err = certs.Database(certs.Files{
+			Certificate: c.ResolvePath(pem.Certificate),
+			Key:         c.ResolvePath(pem.Key),
+			CA:          c.ResolvePath(pem.CA),
+		}, c.DB.KeyPassword)
 		if err != nil {
 			return nil, err
 		}
@@ -68,14 +72,25 @@ func Open(ctx context.Context, c *config.Controller) (admin dbadmin.Database, cl
 	}
 	shared, ok := db.(store.Shared)
 	if !ok {
-		return nil, nil, errors.Join(fmt.Errorf("%s cannot be administered with this command", c.DB.RedactedURL()), db.Close())
+		return nil, nil, errors.Join(fmt.Errorf("%s cannot be administered with this command",
+			c.DB.RedactedURL()), db.Close())
 	}
-	return dbadmin.Server{Name: c.DB.RedactedURL(), Store: shared, BackupDir: filepath.Dir(c.DB.Path), PreviousFile: c.DB.Path}, func() { _ = db.Close() }, nil
+	return dbadmin.Server{
+		Name:         c.DB.RedactedURL(),
+		Store:        shared,
+		BackupDir:    filepath.Dir(c.DB.Path),
+		PreviousFile: c.DB.Path,
+	}, func() { _ = db.Close() }, nil
 }
 
 // openMember opens the embedded etcd database, through the running controller if there is one on this host.
 func openMember(ctx context.Context, c *config.Controller, dir embedded.Dir) (dbadmin.Database, func(), error) {
-	server := dbadmin.Server{Name: string(dir), BackupDir: filepath.Dir(c.DB.Path), PreviousFile: c.DB.Path, Displace: true}
+	server := dbadmin.Server{
+		Name:         string(dir),
+		BackupDir:    filepath.Dir(c.DB.Path),
+		PreviousFile: c.DB.Path,
+		Displace:     true,
+	}
 	db, running, err := dir.Connect(ctx, discardLogger())
 	if err != nil {
 		return nil, nil, err

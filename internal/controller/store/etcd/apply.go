@@ -56,7 +56,8 @@ func (d *DB) write(ctx context.Context, b batch) error {
 		writes = append(writes, d.put(keyPending, p.String()))
 	}
 	r, err := d.client.Txn(ctx).
-		If(d.valueIs(keyOwner, owner(b.lease)), d.valueIs(keyRev, strconv.FormatUint(b.base, 10)), d.keyMissing(keyPending)).
+		If(d.valueIs(keyOwner, owner(b.lease)), d.valueIs(keyRev, strconv.FormatUint(b.base, 10)),
+			d.keyMissing(keyPending)).
 		Then(writes...).
 		Else(d.get(keyOwner), d.get(keyRev), d.get(keyBatchID), d.get(keyPending)).Commit()
 	if err != nil {

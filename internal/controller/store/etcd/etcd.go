@@ -82,10 +82,24 @@ var _ store.Shared = (*DB)(nil)
 // Open connects to etcd and creates the initial keys if they do not exist.
 func Open(ctx context.Context, src store.Source, log *slog.Logger) (*DB, error) {
 	hosts, endpoints := endpoints(src)
-	d := &DB{prefix: strings.TrimRight(src.Prefix, "/") + "/holdfast/", hosts: hosts, log: log, parts: map[string][]string{}}
+	d := &DB{
+		prefix: strings.TrimRight(src.Prefix, "/") + "/holdfast/",
+		hosts:  hosts,
+		log:    log,
+		parts:  map[string][]string{},
+	}
 	var err error
-	d.client, err = clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: src.TLS, Username: src.User, Password: src.Password,
-		DialTimeout: attemptTimeout, DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: attemptTimeout, MaxCallSendMsgSize: 64 << 20, Logger: zap.NewNop()})
+	d.client, err = clientv3.New(clientv3.Config{
+		Endpoints:            endpoints,
+		TLS:                  src.TLS,
+		Username:             src.User,
+		Password:             src.Password,
+		DialTimeout:          attemptTimeout,
+		DialKeepAliveTime:    10 * time.Second,
+		DialKeepAliveTimeout: attemptTimeout,
+		MaxCallSendMsgSize:   64 << 20,
+		Logger:               zap.NewNop(),
+	})
 	if err != nil {
 		return nil, d.openError(err)
 	}
@@ -127,8 +141,10 @@ func (d *DB) prepare(ctx context.Context) error {
 			return err
 		}
 		if stored := value(r.Responses[0]); stored != format {
-			return apierror.New(v1.FailSQL, "The database in etcd at %s cannot be used by this version of Holdfast.", d.hosts).
-				Because("Its format is %q; this version supports %q.", stored, format).Fix("Start the newer version again.")
+			return apierror.New(v1.FailSQL, "The database in etcd at %s cannot be used by this version of Holdfast.",
+				d.hosts).
+				Because("Its format is %q; this version supports %q.", stored, format).
+				Fix("Start the newer version again.")
 		}
 		return nil
 	})

@@ -34,7 +34,8 @@ func (d *DB) expand(ctx context.Context, pendingValue string) error {
 		}
 	}
 	_, err = d.client.Txn(ctx).If(stillPending).
-		Then(clientv3.OpDelete(d.prefix+keyPending), clientv3.OpDelete(d.prefix+dirStaged+p.BatchID+"/", clientv3.WithPrefix())).Commit()
+		Then(clientv3.OpDelete(d.prefix+keyPending),
+			clientv3.OpDelete(d.prefix+dirStaged+p.BatchID+"/", clientv3.WithPrefix())).Commit()
 	return err
 }
 

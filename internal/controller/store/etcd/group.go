@@ -140,7 +140,8 @@ func (d *DB) stage(ctx context.Context, b batch) error {
 		if err := gob.NewEncoder(&text).Encode(g); err != nil {
 			return fmt.Errorf("cannot encode a batch: %w", err)
 		}
-		r, err := d.client.Txn(ctx).If(d.valueIs(keyOwner, owner(b.lease))).Then(d.put(p.key(i), text.String())).Commit()
+		r, err := d.client.Txn(ctx).If(d.valueIs(keyOwner, owner(b.lease))).
+			Then(d.put(p.key(i), text.String())).Commit()
 		if err != nil {
 			return err
 		}

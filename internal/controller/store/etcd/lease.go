@@ -69,7 +69,8 @@ func (d *DB) changeLease(ctx context.Context, f func(store.Lease) (store.Lease, 
 		if owner(next) != owner(stored) {
 			writes = append(writes, d.put(keyOwner, owner(next)))
 		}
-		r, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", rev)).Then(writes...).Commit()
+		r, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", rev)).
+			Then(writes...).Commit()
 		if err == nil && !r.Succeeded {
 			return errRetry
 		}
@@ -163,7 +164,8 @@ func (d *DB) Advance(ctx context.Context, lease store.Lease, rev, epoch uint64) 
 		if err != nil {
 			return fmt.Errorf("cannot encode the lease: %w", err)
 		}
-		t, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", modRev), d.valueIs(keyRev, string(r.Kvs[0].Value))).
+		t, err := d.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(d.prefix+keyLease), "=", modRev),
+			d.valueIs(keyRev, string(r.Kvs[0].Value))).
 			Then(d.put(keyLease, string(text)), d.put(keyOwner, owner(next)),
 				d.put(keyRev, strconv.FormatUint(nextRev, 10))).Commit()
 		if err == nil && !t.Succeeded {

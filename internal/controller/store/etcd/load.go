@@ -97,10 +97,13 @@ func (d *DB) overlay(ctx context.Context, pendingValue string, etcdRev int64) (m
 }
 
 // scan yields all keys under dir at the given etcd revision, with the changes of a pending batch applied.
-func (d *DB) scan(ctx context.Context, dir string, etcdRev int64, changed map[string][]byte, yield func(string, []byte)) error {
+func (d *DB) scan(
+	ctx context.Context, dir string, etcdRev int64, changed map[string][]byte, yield func(string, []byte),
+) error {
 	from, end := d.prefix+dir, clientv3.GetPrefixRangeEnd(d.prefix+dir)
 	for {
-		r, err := d.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(pageSize), clientv3.WithRev(etcdRev))
+		r, err := d.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(pageSize),
+			clientv3.WithRev(etcdRev))
 		if err != nil {
 			return err
 		}

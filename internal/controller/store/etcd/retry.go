@@ -107,14 +107,18 @@ func (d *DB) openError(err error) error {
 	if _, ok := apierror.As(err); ok {
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The controller's database in etcd at %s cannot be used.", d.hosts).Because("%v", err).Wrap(err)
+	f := apierror.New(v1.FailSQL, "The controller's database in etcd at %s cannot be used.", d.hosts).
+		Because("%v", err).Wrap(err)
 	if isDenied(err) {
-		return f.Fix("Correct db.user and db.password, and allow this user to read and write the keys under %s.", d.prefix)
+		return f.Fix("Correct db.user and db.password, and allow this user to read and write the keys under %s.",
+			d.prefix)
 	}
 	if d.hosts == thisHost {
-		return f.Fix("A majority of the controllers must be running and able to reach each other; see 'holdfast-controller member list'.")
+		return f.Fix("A majority of the controllers must be running and able to reach each other; " +
+			"see 'holdfast-controller member list'.")
 	}
-	return f.Fix("Check that etcd is running and reachable from this host, and that db.connection_url has the form etcd://HOST:2379,HOST:2379. A majority of the etcd members must be running.")
+	return f.Fix("Check that etcd is running and reachable from this host, and that db.connection_url has the form " +
+		"etcd://HOST:2379,HOST:2379. A majority of the etcd members must be running.")
 }
 
 func isDenied(err error) bool {
@@ -134,9 +138,11 @@ func (d *DB) translateError(err error) error {
 	case errors.Is(err, store.ErrUnknownOutcome), !isRetryable(err) && !isDenied(err):
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").Because("etcd: %v", err).Wrap(err)
+	f := apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
+		Because("etcd: %v", err).Wrap(err)
 	if isDenied(err) {
 		return f.Fix("Allow the user db.user to read and write the keys under %s.", d.prefix)
 	}
-	return f.Fix("Check etcd at %s and run the command again; a majority of its members must be running. Nothing was changed.", d.hosts).WithStatus(503)
+	return f.Fix("Check etcd at %s and run the command again; a majority of its members must be running. "+
+		"Nothing was changed.", d.hosts).WithStatus(503)
 }

@@ -58,10 +58,17 @@ func TestUnfinishedBatch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Apply(t.Context(), l, 0, []store.Change{{Kind: "k", Key: "0", Data: []byte(`"old"`)}, {Kind: "k", Key: "gone", Data: []byte(`1`)}}); err != nil {
+	if _, err := d.Apply(t.Context(), l, 0, []store.Change{{
+		Kind: "k",
+		Key:  "0",
+		Data: []byte(`"old"`),
+	}, {Kind: "k", Key: "gone", Data: []byte(`1`)}}); err != nil {
 		t.Fatal(err)
 	}
-	changes := []store.Change{{Kind: "k", Key: "gone"}, {Kind: "k", Key: "huge", Data: []byte(`"` + strings.Repeat("x", 3*maxValue) + `"`)}}
+	changes := []store.Change{{
+		Kind: "k",
+		Key:  "gone",
+	}, {Kind: "k", Key: "huge", Data: []byte(`"` + strings.Repeat("x", 3*maxValue) + `"`)}}
 	for i := range 2 * maxOps {
 		changes = append(changes, store.Change{Kind: "k", Key: strconv.Itoa(i), Data: []byte(`"new"`)})
 	}
@@ -71,7 +78,8 @@ func TestUnfinishedBatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := pending{BatchID: b.id, Groups: len(b.groups)}
-	if _, err := d.client.Txn(t.Context()).Then(d.put(keyRev, "2"), d.put(keyBatchID, b.id), d.put(keyPending, p.String())).Commit(); err != nil {
+	if _, err := d.client.Txn(t.Context()).Then(d.put(keyRev, "2"), d.put(keyBatchID, b.id),
+		d.put(keyPending, p.String())).Commit(); err != nil {
 		t.Fatal(err)
 	}
 	want := func(rev uint64, records int) {
@@ -79,7 +87,8 @@ func TestUnfinishedBatch(t *testing.T) {
 		snap, err := d.Load(t.Context())
 		matches := snap.Rev == rev && len(snap.Records) == records
 		if err != nil || !matches || len(snap.Bad) > 0 {
-			t.Fatalf("%d records at revision %d, bad: %v, %v; want %d at %d", len(snap.Records), snap.Rev, snap.Bad, err, records, rev)
+			t.Fatalf("%d records at revision %d, bad: %v, %v; want %d at %d",
+				len(snap.Records), snap.Rev, snap.Bad, err, records, rev)
 		}
 		for _, r := range snap.Records {
 			if r.Key == "0" && string(r.Data) != `"new"` {

@@ -65,7 +65,8 @@ func (l *ChangeLog) Append(rev uint64, at time.Time, changes []store.Change) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.pendingBytes+size > maxPendingBytes {
-		l.Log.Error("change log buffer overflowed; point-in-time restore is unavailable until the next backup", "path", l.Dir)
+		l.Log.Error("change log buffer overflowed; point-in-time restore is unavailable until the next backup",
+			"path", l.Dir)
 		l.pending, l.pendingBytes = nil, 0
 	}
 	l.pending, l.pendingBytes = append(l.pending, e), l.pendingBytes+size
@@ -106,7 +107,8 @@ func (l *ChangeLog) writeFile(ctx context.Context) (err error) {
 		}
 	}
 	start := pending[0].At
-	f, err := os.OpenFile(filepath.Join(l.Dir, changesPrefix+start.Format("20060102T150405.000000000Z")+changesSuffix), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := os.OpenFile(filepath.Join(l.Dir, changesPrefix+start.Format("20060102T150405.000000000Z")+changesSuffix),
+		os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -140,7 +142,8 @@ func changeFiles(dir string) (paths []string, starts []time.Time, err error) {
 	}
 	slices.Sort(paths)
 	paths = slices.DeleteFunc(paths, func(p string) bool {
-		t, err := time.Parse("20060102T150405.000000000Z", strings.TrimSuffix(strings.TrimPrefix(filepath.Base(p), changesPrefix), changesSuffix))
+		t, err := time.Parse("20060102T150405.000000000Z",
+			strings.TrimSuffix(strings.TrimPrefix(filepath.Base(p), changesPrefix), changesSuffix))
 		if err == nil {
 			starts = append(starts, t)
 		}

@@ -36,13 +36,18 @@ func TestScheduler(t *testing.T) {
 		t.Fatal(err)
 	}
 	broken := false
-	scheduler := pitr.Scheduler{Archive: pitr.Directory(dir), Every: 24 * time.Hour, Keep: 2, Export: func(_ context.Context, w io.Writer) error {
-		if broken {
-			return errors.New("no space left on device")
-		}
-		_, err := fmt.Fprint(w, "{}")
-		return err
-	}}
+	scheduler := pitr.Scheduler{
+		Archive: pitr.Directory(dir),
+		Every:   24 * time.Hour,
+		Keep:    2,
+		Export: func(_ context.Context, w io.Writer) error {
+			if broken {
+				return errors.New("no space left on device")
+			}
+			_, err := fmt.Fprint(w, "{}")
+			return err
+		},
+	}
 	now := time.Date(2027, 1, 1, 3, 0, 0, 0, time.UTC)
 	for _, step := range []struct {
 		name   string
@@ -52,10 +57,16 @@ func TestScheduler(t *testing.T) {
 	}{
 		{"first backup", 0, false, []string{"automatic-20270101T030000Z.json", "by-hand.json"}},
 		{"not due", 23 * time.Hour, false, []string{"automatic-20270101T030000Z.json", "by-hand.json"}},
-		{"a failed backup leaves no file and deletes none", time.Hour, true, []string{"automatic-20270101T030000Z.json", "by-hand.json"}},
-		{"second backup", time.Minute, false, []string{"automatic-20270101T030000Z.json", "automatic-20270102T030100Z.json", "by-hand.json"}},
-		{"the oldest backup is deleted", 24 * time.Hour, false, []string{"automatic-20270102T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
-		{"the clock was set back", -240 * time.Hour, false, []string{"automatic-20261224T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
+		{"a failed backup leaves no file and deletes none", time.Hour, true,
+			[]string{"automatic-20270101T030000Z.json", "by-hand.json"}},
+		{
+			"second backup", time.Minute, false,
+			[]string{"automatic-20270101T030000Z.json", "automatic-20270102T030100Z.json", "by-hand.json"},
+		},
+		{"the oldest backup is deleted", 24 * time.Hour, false,
+			[]string{"automatic-20270102T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
+		{"the clock was set back", -240 * time.Hour, false,
+			[]string{"automatic-20261224T030100Z.json", "automatic-20270103T030100Z.json", "by-hand.json"}},
 	} {
 		now, broken = now.Add(step.after), step.broken
 		if _, err := scheduler.BackupIfDue(t.Context(), now); (err != nil) != step.broken {

@@ -37,8 +37,10 @@ func Restore(dir string, to time.Time, read func(io.Reader) (store.Snapshot, err
 		return state, err
 	}
 	if state.Rev == 0 {
-		return state, apierror.New(v1.FailInvalidDbExportFile, "The database cannot be restored to %s.", to.Format(time.DateTime)).
-			Because("%s has no backup or changes from before that time", dir).Fix("Choose a later time, or import another backup.")
+		return state, apierror.New(v1.FailInvalidDbExportFile, "The database cannot be restored to %s.",
+			to.Format(time.DateTime)).
+			Because("%s has no backup or changes from before that time", dir).
+			Fix("Choose a later time, or import another backup.")
 	}
 	return state, nil
 }
@@ -68,8 +70,11 @@ func replay(dir string, state *store.Snapshot, to time.Time) error {
 			case e.Rev <= state.Rev || e.At.After(to):
 				return nil
 			case e.Rev != state.Rev+1:
-				return apierror.New(v1.FailInvalidDbExportFile, "The database cannot be restored to %s.", to.Format(time.DateTime)).
-					Because("the changes from revision %d to %d are not in this host's change log: another controller may have been the leader, or the database was replaced", state.Rev+1, e.Rev-1).
+				return apierror.New(v1.FailInvalidDbExportFile, "The database cannot be restored to %s.",
+					to.Format(time.DateTime)).
+					Because("the changes from revision %d to %d are not in this host's change log: "+
+						"another controller may have been the leader, or the database was replaced",
+						state.Rev+1, e.Rev-1).
 					Fix("Choose a time shortly after an automatic backup, or import one of these backups.")
 			}
 			for _, c := range e.Changes {
@@ -91,7 +96,9 @@ func replay(dir string, state *store.Snapshot, to time.Time) error {
 	for _, r := range records {
 		state.Records = append(state.Records, r)
 	}
-	slices.SortFunc(state.Records, func(a, b store.Record) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(state.Records, func(a, b store.Record) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
+	})
 	return nil
 }
 

@@ -27,12 +27,21 @@ func recordHistory(t *testing.T, dir string) (start time.Time) {
 	changeLog, done := &pitr.ChangeLog{Dir: dir, Log: slog.New(slog.DiscardHandler)}, make(chan struct{})
 	go func() { defer close(done); changeLog.Run(ctx) }()
 	state := store.Snapshot{}
-	scheduler := pitr.Scheduler{Archive: pitr.Directory(dir), Every: 12 * time.Hour, Keep: 3, Export: func(_ context.Context, w io.Writer) error { return dbadmin.Write(w, state, time.Now()) }}
+	scheduler := pitr.Scheduler{
+		Archive: pitr.Directory(dir),
+		Every:   12 * time.Hour,
+		Keep:    3,
+		Export:  func(_ context.Context, w io.Writer) error { return dbadmin.Write(w, state, time.Now()) },
+	}
 	for minute := range 2 * 24 * 60 {
 		data := fmt.Appendf(nil, `{"minute":%d}`, minute)
 		state.Rev++
 		state.Records = []store.Record{{Kind: "thing", Key: "k", Rev: state.Rev, Data: data}}
-		changeLog.Append(state.Rev, time.Now(), []store.Change{{Kind: "thing", Key: "k", Data: data}, {Kind: "thing", Key: "gone"}})
+		changeLog.Append(state.Rev, time.Now(), []store.Change{{
+			Kind: "thing",
+			Key:  "k",
+			Data: data,
+		}, {Kind: "thing", Key: "gone"}})
 		if _, err := scheduler.BackupIfDue(ctx, time.Now()); err != nil {
 			t.Fatal(err)
 		}

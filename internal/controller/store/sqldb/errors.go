@@ -45,7 +45,8 @@ func connect(ctx context.Context, src store.Source, _ *slog.Logger) (*DB, error)
 	}
 	if err != nil {
 		return nil, apierror.New(v1.FailSQL, "db.connection_url cannot be used.").Because("%v", err).
-			Fix("Use jdbc:postgresql://HOST/DATABASE or jdbc:mariadb://HOST/DATABASE, and set the user and password in db.user and db.password.")
+			Fix("Use jdbc:postgresql://HOST/DATABASE or jdbc:mariadb://HOST/DATABASE, " +
+				"and set the user and password in db.user and db.password.")
 	}
 	return d, nil
 }
@@ -55,16 +56,19 @@ func (d *DB) openError(err error) error {
 	if _, ok := apierror.As(err); ok {
 		return err
 	}
-	f := apierror.New(v1.FailSQL, "The controller's database %s cannot be used.", d.name).Because("%s: %v", d.product, err).Wrap(err)
+	f := apierror.New(v1.FailSQL, "The controller's database %s cannot be used.", d.name).
+		Because("%s: %v", d.product, err).Wrap(err)
 	switch d.classify(err) {
 	case classNoDatabase:
 		return f.Fix("Create the database on the server, or correct db.connection_url.")
 	case classDenied:
-		return f.Fix("Correct db.user and db.password, and allow this user to create and modify tables in the database.")
+		return f.Fix("Correct db.user and db.password, and allow this user to create and modify tables in " +
+			"the database.")
 	case classReadOnly:
 		return f.Fix("The server is read-only. Set db.connection_url to the writable server.")
 	}
-	return f.Fix("Check that the server is running and reachable from this host, and that db.connection_url is correct.")
+	return f.Fix("Check that the server is running and reachable from this host, " +
+		"and that db.connection_url is correct.")
 }
 
 // translateError converts a driver error to an error of package store, or to an error that the user can act
@@ -73,7 +77,8 @@ func (d *DB) translateError(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, store.ErrUnknownOutcome), errors.Is(err, store.ErrDeposed), errors.Is(err, store.ErrHeld), errors.Is(err, store.ErrStale),
+	case errors.Is(err, store.ErrUnknownOutcome), errors.Is(err, store.ErrDeposed), errors.Is(err, store.ErrHeld),
+		errors.Is(err, store.ErrStale),
 		errors.Is(err, context.Canceled):
 		return err
 	}
@@ -81,18 +86,23 @@ func (d *DB) translateError(err error) error {
 	case classFull:
 		return fmt.Errorf("%w: %w", store.ErrFull, err)
 	case classReadOnly:
-		return d.writeError(err).Fix("The server is currently read-only, possibly after a failover. Check the server and run the command again.")
+		return d.writeError(err).
+			Fix("The server is currently read-only, possibly after a failover. " +
+				"Check the server and run the command again.")
 	case classDenied:
-		return d.writeError(err).Fix("Grant the user db.user write access to the tables holdfast_meta and holdfast_object.")
+		return d.writeError(err).
+			Fix("Grant the user db.user write access to the tables holdfast_meta and holdfast_object.")
 	}
 	if d.isRetryable(err) {
-		return d.writeError(err).Fix("Check the database server %s and run the command again. Nothing was changed.", d.name).WithStatus(503)
+		return d.writeError(err).Fix("Check the database server %s and run the command again. Nothing was changed.",
+			d.name).WithStatus(503)
 	}
 	return err
 }
 
 func (d *DB) writeError(err error) *apierror.Error {
-	return apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").Because("%s: %v", d.product, err).Wrap(err)
+	return apierror.New(v1.FailSQL, "The change cannot be written to the controller's database.").
+		Because("%s: %v", d.product, err).Wrap(err)
 }
 
 func newerSchemaError(name string, version int) error {

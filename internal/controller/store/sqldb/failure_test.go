@@ -44,9 +44,14 @@ func testFailures(t *testing.T, s *dbserver.Server, src store.Source) {
 		change func(*store.Source)
 		fix    string
 	}{
-		"a wrong password is reported":      {func(s *store.Source) { s.Password = "wrong" }, "db.password"},
-		"a missing database is reported":    {func(s *store.Source) { s.URL, _, _ = strings.Cut(s.URL, "?"); s.URL += "2" }, "Create the database"},
-		"an unknown URL scheme is reported": {func(s *store.Source) { s.URL = "jdbc:oracle:x" }, "jdbc:postgresql://HOST/DATABASE"},
+		"a wrong password is reported": {func(s *store.Source) { s.Password = "wrong" }, "db.password"},
+		"a missing database is reported": {func(s *store.Source) {
+			s.URL, _, _ = strings.Cut(s.URL, "?")
+			s.URL += "2"
+		}, "Create the database"},
+		"an unknown URL scheme is reported": {func(s *store.Source) {
+			s.URL = "jdbc:oracle:x"
+		}, "jdbc:postgresql://HOST/DATABASE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			other := src
@@ -89,12 +94,19 @@ func writeCertificates(t *testing.T, dir string) {
 		return k
 	}
 	write := func(name, kind string, der []byte) {
-		if err := os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}),
+			0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	ca := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "authority"}, NotAfter: time.Now().Add(time.Hour),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	ca := &x509.Certificate{
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: "authority"},
+		NotAfter:              time.Now().Add(time.Hour),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
 	caKey := key()
 	sign := func(c *x509.Certificate, k *ecdsa.PrivateKey) []byte {
 		der, err := x509.CreateCertificate(rand.Reader, c, ca, &k.PublicKey, caKey)
@@ -106,8 +118,12 @@ func writeCertificates(t *testing.T, dir string) {
 	write("ca.pem", "CERTIFICATE", sign(ca, caKey))
 	for i, name := range []string{"server", "holdfast"} {
 		k := key()
-		c := &x509.Certificate{SerialNumber: big.NewInt(int64(i + 2)), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour),
-			IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
+		c := &x509.Certificate{
+			SerialNumber: big.NewInt(int64(i + 2)),
+			Subject:      pkix.Name{CommonName: name},
+			NotAfter:     time.Now().Add(time.Hour),
+			IPAddresses:  []net.IP{net.IPv4(127, 0, 0, 1)},
+		}
 		write(name+".pem", "CERTIFICATE", sign(c, k))
 		der, err := x509.MarshalPKCS8PrivateKey(k)
 		kind := "PRIVATE KEY"
@@ -124,7 +140,11 @@ func writeCertificates(t *testing.T, dir string) {
 
 func clientTLS(t *testing.T, dir string) (src store.Source) {
 	t.Helper()
-	c, err := certs.Database(certs.Files{CA: filepath.Join(dir, "ca.pem"), Certificate: filepath.Join(dir, "holdfast.pem"), Key: filepath.Join(dir, "holdfast.key")}, "hush")
+	c, err := certs.Database(certs.Files{
+		CA:          filepath.Join(dir, "ca.pem"),
+		Certificate: filepath.Join(dir, "holdfast.pem"),
+		Key:         filepath.Join(dir, "holdfast.key"),
+	}, "hush")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,12 @@ func (d *DB) load(ctx context.Context) (snap store.Snapshot, err error) {
 		}
 		r.Kind = name
 		if !json.Valid(r.Data) {
-			snap.Bad = append(snap.Bad, store.Bad{Kind: r.Kind, Key: r.Key, Reason: "the data of the row is not valid JSON", Lost: true})
+			snap.Bad = append(snap.Bad, store.Bad{
+				Kind:   r.Kind,
+				Key:    r.Key,
+				Reason: "the data of the row is not valid JSON",
+				Lost:   true,
+			})
 			continue
 		}
 		snap.Records = append(snap.Records, r)

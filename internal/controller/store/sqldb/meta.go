@@ -54,7 +54,8 @@ func (d *DB) writeMeta(ctx context.Context, tx *sql.Tx, name string, v any) erro
 	if err != nil {
 		return fmt.Errorf("cannot encode the database's %s: %w", name, err)
 	}
-	if _, err := tx.ExecContext(ctx, d.bind("UPDATE holdfast_meta SET value = ? WHERE name = ?"), string(value), name); err != nil {
+	if _, err := tx.ExecContext(ctx, d.bind("UPDATE holdfast_meta SET value = ? WHERE name = ?"), string(value),
+		name); err != nil {
 		return fmt.Errorf("cannot write the database's %s: %w", name, err)
 	}
 	return nil

@@ -25,8 +25,10 @@ func mariadb() dialect {
 	return dialect{
 		product: "MariaDB or MySQL",
 		schema: []string{
-			"CREATE TABLE IF NOT EXISTS holdfast_meta (name VARCHAR(32) CHARACTER SET ascii NOT NULL PRIMARY KEY, value LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE=InnoDB",
-			"CREATE TABLE IF NOT EXISTS holdfast_object (id BINARY(32) NOT NULL PRIMARY KEY, kind BLOB NOT NULL, name BLOB NOT NULL, rev BIGINT NOT NULL, data LONGBLOB NOT NULL) ENGINE=InnoDB",
+			"CREATE TABLE IF NOT EXISTS holdfast_meta (name VARCHAR(32) CHARACTER SET ascii NOT NULL PRIMARY KEY, " +
+				"value LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE=InnoDB",
+			"CREATE TABLE IF NOT EXISTS holdfast_object (id BINARY(32) NOT NULL PRIMARY KEY, kind BLOB NOT NULL, " +
+				"name BLOB NOT NULL, rev BIGINT NOT NULL, data LONGBLOB NOT NULL) ENGINE=InnoDB",
 		},
 		lockShared: " LOCK IN SHARE MODE",
 		insertMeta: "INSERT IGNORE INTO holdfast_meta (name, value) VALUES (?, ?)",
@@ -44,7 +46,8 @@ func mysqlPut(ctx context.Context, tx *sql.Tx, rev uint64, changes []store.Chang
 			args = append(args, rowID(c), []byte(c.Kind), []byte(c.Key), int64(rev), c.Data)
 		}
 		_, err := tx.ExecContext(ctx, "INSERT INTO holdfast_object (id, kind, name, rev, data) VALUES (?,?,?,?,?)"+
-			strings.Repeat(",(?,?,?,?,?)", len(chunk)-1)+" ON DUPLICATE KEY UPDATE rev = VALUES(rev), data = VALUES(data)", args...)
+			strings.Repeat(",(?,?,?,?,?)", len(chunk)-1)+" ON DUPLICATE KEY UPDATE rev = VALUES(rev), "+
+			"data = VALUES(data)", args...)
 		return err
 	})
 }
@@ -55,7 +58,8 @@ func mysqlDelete(ctx context.Context, tx *sql.Tx, changes []store.Change) error 
 		for _, c := range chunk {
 			args = append(args, rowID(c))
 		}
-		_, err := tx.ExecContext(ctx, "DELETE FROM holdfast_object WHERE id IN (?"+strings.Repeat(",?", len(chunk)-1)+")", args...)
+		_, err := tx.ExecContext(ctx, "DELETE FROM holdfast_object WHERE id IN (?"+strings.Repeat(",?", len(chunk)-1)+
+			")", args...)
 		return err
 	})
 }
@@ -159,8 +163,11 @@ func openMySQL(ctx context.Context, src store.Source) (*sql.DB, string, error) {
 		c.Logger = &mysql.NopLogger{} // errors are also returned to the caller
 		c.Timeout = Timeout
 		// Have the server close idle sessions, which releases their locks.
-		c.Params = map[string]string{"wait_timeout": strconv.Itoa(int(idleSession.Seconds())), "innodb_lock_wait_timeout": "5",
-			"sql_mode": "'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'"}
+		c.Params = map[string]string{
+			"wait_timeout":             strconv.Itoa(int(idleSession.Seconds())),
+			"innodb_lock_wait_timeout": "5",
+			"sql_mode":                 "'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION'",
+		}
 		return c
 	}
 	open := func(database string) (*sql.DB, error) {

@@ -22,7 +22,8 @@ func postgres() dialect {
 			// Serialize table creation, because concurrent CREATE TABLE statements conflict.
 			"SELECT pg_advisory_xact_lock(7236087114)",
 			"CREATE TABLE IF NOT EXISTS holdfast_meta (name text PRIMARY KEY, value text NOT NULL)",
-			"CREATE TABLE IF NOT EXISTS holdfast_object (id bytea PRIMARY KEY, kind bytea NOT NULL, name bytea NOT NULL, rev bigint NOT NULL, data bytea NOT NULL)",
+			"CREATE TABLE IF NOT EXISTS holdfast_object (id bytea PRIMARY KEY, kind bytea NOT NULL, " +
+				"name bytea NOT NULL, rev bigint NOT NULL, data bytea NOT NULL)",
 		},
 		isolation:  sql.LevelReadCommitted,
 		lockShared: " FOR SHARE",
@@ -78,8 +79,9 @@ func postgresDelete(ctx context.Context, tx *sql.Tx, changes []store.Change) err
 // only tune the Java driver and are ignored.
 var postgresParameters = map[string]string{
 	"user": "user", "password": "password", "sslmode": "sslmode", "sslrootcert": "sslrootcert", "sslcert": "sslcert",
-	"sslkey": "sslkey", "sslpassword": "sslpassword", "currentSchema": "search_path", "ApplicationName": "application_name",
-	"connectTimeout": "connect_timeout",
+	"sslkey": "sslkey", "sslpassword": "sslpassword", "currentSchema": "search_path",
+	"ApplicationName": "application_name",
+	"connectTimeout":  "connect_timeout",
 }
 
 // postgresURL translates a JDBC URL of the form jdbc:postgresql://HOST[:PORT][,HOST…]/DATABASE?….
@@ -100,7 +102,7 @@ func postgresURL(src store.Source) (string, error) {
 			q.Set(name, v)
 		}
 	}
-	if q.Get("sslmode") == "" && strings.EqualFold(given.Get("ssl"), "true") || src.TLS != nil {
+	if (q.Get("sslmode") == "" && strings.EqualFold(given.Get("ssl"), "true")) || src.TLS != nil {
 		q.Set("sslmode", "verify-full")
 	}
 	if src.User != "" {
@@ -168,7 +170,8 @@ func classifyPostgres(err error) errorClass {
 	case code == "42501", strings.HasPrefix(code, "28"):
 		return classDenied
 	// Startup or shutdown in progress, too many connections, deadlock, or a terminated session.
-	case strings.HasPrefix(code, "57P"), strings.HasPrefix(code, "40"), strings.HasPrefix(code, "08"), code == "53300", code == "55P03", code == "25P03", code == "57014":
+	case strings.HasPrefix(code, "57P"), strings.HasPrefix(code, "40"), strings.HasPrefix(code, "08"), code == "53300",
+		code == "55P03", code == "25P03", code == "57014":
 		return classBusy
 	}
 	return classOther

@@ -88,7 +88,9 @@ const schemaVersion = 1
 // prepare checks the schema version, and creates the tables of a new database.
 func (d *DB) prepare(ctx context.Context) error {
 	var version int
-	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error { return d.readMeta(ctx, tx, metaSchema, "", &version) })
+	err := d.transact(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		return d.readMeta(ctx, tx, metaSchema, "", &version)
+	})
 	if err != nil && d.classify(err) == classNoTables {
 		if err = d.transact(ctx, d.create); err == nil {
 			return nil
@@ -106,7 +108,12 @@ func (d *DB) create(ctx context.Context, tx *sql.Tx) error {
 			return fmt.Errorf("cannot create the tables: %w", err)
 		}
 	}
-	for name, value := range map[string]string{metaSchema: fmt.Sprint(schemaVersion), metaState: "{}", metaLease: "{}", metaNotice: "{}"} {
+	for name, value := range map[string]string{
+		metaSchema: fmt.Sprint(schemaVersion),
+		metaState:  "{}",
+		metaLease:  "{}",
+		metaNotice: "{}",
+	} {
 		if _, err := tx.ExecContext(ctx, d.bind(d.insertMeta), name, value); err != nil {
 			return fmt.Errorf("cannot initialize the tables: %w", err)
 		}

@@ -59,7 +59,8 @@ func TestPostgres(t *testing.T) {
 	t.Run("certificates instead of a password", func(t *testing.T) {
 		writeCertificates(t, s.Dir)
 		s.Kill()
-		s.Configure("data/postgresql.auto.conf", "ssl = on\nssl_ca_file = '../ca.pem'\nssl_cert_file = '../server.pem'\nssl_key_file = '../server.key'\n")
+		s.Configure("data/postgresql.auto.conf",
+			"ssl = on\nssl_ca_file = '../ca.pem'\nssl_cert_file = '../server.pem'\nssl_key_file = '../server.key'\n")
 		s.Configure("data/pg_hba.conf", "hostssl all all 127.0.0.1/32 cert\n")
 		s.Start()
 		secured := clientTLS(t, s.Dir)
@@ -74,17 +75,29 @@ func TestPostgres(t *testing.T) {
 func TestMariaDB(t *testing.T) {
 	t.Parallel()
 	s := dbserver.MariaDB(t)
-	src := store.Source{URL: "jdbc:mariadb://" + s.Addr + "/LINSTOR?createDatabaseIfNotExist=true", User: "holdfast", Password: "secret"}
+	src := store.Source{
+		URL:      "jdbc:mariadb://" + s.Addr + "/LINSTOR?createDatabaseIfNotExist=true",
+		User:     "holdfast",
+		Password: "secret",
+	}
 	runSuite(t, src)
 	testFailures(t, s, src)
 }
 
 func BenchmarkPostgres(b *testing.B) {
 	s := dbserver.Postgres(b, "-c", "fsync=on")
-	storetest.Bench(b, mustOpen(b, store.Source{URL: "jdbc:postgresql://" + s.Addr + "/postgres", User: "holdfast", Password: "secret"}))
+	storetest.Bench(b, mustOpen(b, store.Source{
+		URL:      "jdbc:postgresql://" + s.Addr + "/postgres",
+		User:     "holdfast",
+		Password: "secret",
+	}))
 }
 
 func BenchmarkMariaDB(b *testing.B) {
 	s := dbserver.MariaDB(b, "--innodb-flush-log-at-trx-commit=1")
-	storetest.Bench(b, mustOpen(b, store.Source{URL: "jdbc:mariadb://" + s.Addr + "/x?createDatabaseIfNotExist=true", User: "holdfast", Password: "secret"}))
+	storetest.Bench(b, mustOpen(b, store.Source{
+		URL:      "jdbc:mariadb://" + s.Addr + "/x?createDatabaseIfNotExist=true",
+		User:     "holdfast",
+		Password: "secret",
+	}))
 }

@@ -27,7 +27,11 @@ func benchDB(b *testing.B) (*DB, store.Lease) {
 	}
 	cs := make([]store.Change, benchRows)
 	for i := range cs {
-		cs[i] = store.Change{Kind: "resource", Key: fmt.Sprintf("pvc-%08x/node-%d", i*7919%benchRows, i%3), Data: benchData(i)}
+		cs[i] = store.Change{
+			Kind: "resource",
+			Key:  fmt.Sprintf("pvc-%08x/node-%d", i*7919%benchRows, i%3),
+			Data: benchData(i),
+		}
 	}
 	if _, err := d.Apply(b.Context(), l, 0, cs); err != nil {
 		b.Fatal(err)
@@ -46,7 +50,11 @@ func BenchmarkApply8(b *testing.B) {
 	for b.Loop() {
 		for j := range cs {
 			i := (int(rev)*8 + j) * 37 % benchRows
-			cs[j] = store.Change{Kind: "resource", Key: fmt.Sprintf("pvc-%08x/node-%d", i*7919%benchRows, i%3), Data: benchData(i + 1)}
+			cs[j] = store.Change{
+				Kind: "resource",
+				Key:  fmt.Sprintf("pvc-%08x/node-%d", i*7919%benchRows, i%3),
+				Data: benchData(i + 1),
+			}
 		}
 		var err error
 		if rev, err = d.Apply(b.Context(), l, rev, cs); err != nil {

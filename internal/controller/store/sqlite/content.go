@@ -64,7 +64,8 @@ func (c *content) losses(mark watermark) []string {
 		out = append(out, "the stored lease is damaged and has been reset")
 	}
 	if c.leaseOK && mark.epoch > c.lease.Epoch {
-		out = append(out, fmt.Sprintf("the stored lease has epoch %d, but epoch %d was already issued", c.lease.Epoch, mark.epoch))
+		out = append(out, fmt.Sprintf("the stored lease has epoch %d, but epoch %d was already issued",
+			c.lease.Epoch, mark.epoch))
 	}
 	return out
 }
@@ -75,7 +76,8 @@ func (c *content) rowLosses() []string {
 	case count < c.state.Rows:
 		return []string{fmt.Sprintf("%d of %d records are missing", c.state.Rows-count, c.state.Rows)}
 	case count > c.state.Rows:
-		return []string{fmt.Sprintf("there are %d more records than expected; deleted records may have reappeared", count-c.state.Rows)}
+		return []string{fmt.Sprintf("there are %d more records than expected; deleted records may have reappeared",
+			count-c.state.Rows)}
 	case len(c.bad) == 0 && c.digest != c.state.Digest:
 		return []string{"some records are not at their latest version"}
 	}
@@ -112,7 +114,12 @@ func (c *content) snapshot() store.Snapshot {
 			continue
 		}
 		badIndex[recKey] = len(snap.Bad)
-		snap.Bad = append(snap.Bad, store.Bad{Kind: q.Kind, Key: q.Key, Reason: q.Reason, Lost: q.Kind != "" || string(q.Data) == lostMarker})
+		snap.Bad = append(snap.Bad, store.Bad{
+			Kind:   q.Kind,
+			Key:    q.Key,
+			Reason: q.Reason,
+			Lost:   q.Kind != "" || string(q.Data) == lostMarker,
+		})
 	}
 	if len(snap.Bad) == 0 {
 		return snap

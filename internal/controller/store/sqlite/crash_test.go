@@ -93,11 +93,13 @@ func TestKilled(t *testing.T) {
 			t.Fatalf("kill %d: at revision %d, but %d was acknowledged", kill, snap.Rev, acked)
 		}
 		if len(snap.Records) != crashRows(snap.Rev) {
-			t.Fatalf("kill %d: %d records at revision %d, want %d", kill, len(snap.Records), snap.Rev, crashRows(snap.Rev))
+			t.Fatalf("kill %d: %d records at revision %d, want %d",
+				kill, len(snap.Records), snap.Rev, crashRows(snap.Rev))
 		}
 		for _, r := range snap.Records {
 			if r.Rev != snap.Rev || !strings.HasPrefix(string(r.Data), fmt.Sprintf(`{"rev":%d,`, snap.Rev)) {
-				t.Fatalf("kill %d: record %s of revision %d in revision %d: batch is torn", kill, r.Key, r.Rev, snap.Rev)
+				t.Fatalf("kill %d: record %s of revision %d in revision %d: batch is torn",
+					kill, r.Key, r.Rev, snap.Rev)
 			}
 		}
 		mustClose(t, d)
@@ -166,7 +168,8 @@ func TestCrashDuringSalvage(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := checkRecovery(t, path, fmt.Sprintf("stopped before step %d", stop), w, restore); got != len(w.latest) {
+		if got := checkRecovery(t, path, fmt.Sprintf("stopped before step %d", stop), w,
+			restore); got != len(w.latest) {
 			t.Errorf("stopped before step %d: %d of %d records", stop, got, len(w.latest))
 		}
 	}

@@ -22,8 +22,14 @@ func (d *DB) create(ctx context.Context) error {
 	c := content{stateOK: true, leaseOK: true}
 	mark := watermark{d.lock.rev, d.lock.epoch}
 	if mark.rev > 0 {
-		reason := fmt.Sprintf("the database file was missing although revision %d had been committed; an empty database was created. If the file was not deleted on purpose, stop the controller and restore the file or a backup", mark.rev)
-		c.quarantine = append(c.quarantine, quarantined{Reason: reason, Data: []byte(lostMarker), At: d.opt.now().UnixNano()})
+		reason := fmt.Sprintf("the database file was missing although revision %d had been committed; "+
+			"an empty database was created. If the file was not deleted on purpose, "+
+			"stop the controller and restore the file or a backup", mark.rev)
+		c.quarantine = append(c.quarantine, quarantined{
+			Reason: reason,
+			Data:   []byte(lostMarker),
+			At:     d.opt.now().UnixNano(),
+		})
 		d.noteRepair(ctx, "%s", reason)
 	}
 	c.resetMeta(mark, mark.rev > 0)

@@ -46,7 +46,8 @@ func populate(t *testing.T, path string) writeHistory {
 			recID := id{[]string{"node", "resource", "volume"}[rng.IntN(3)], fmt.Sprintf("name-%03d", rng.IntN(400))}
 			ch := store.Change{Kind: recID.kind, Key: recID.key}
 			if rng.IntN(5) > 0 {
-				ch.Data = fmt.Appendf(nil, `{"batch":%d,"pad":%q}`, batch, strings.Repeat("p", rng.IntN(1+rng.IntN(6000))))
+				ch.Data = fmt.Appendf(nil, `{"batch":%d,"pad":%q}`,
+					batch, strings.Repeat("p", rng.IntN(1+rng.IntN(6000))))
 			}
 			cs = append(cs, ch)
 		}
@@ -147,7 +148,8 @@ func TestDamagedFileAlwaysOpens(t *testing.T) {
 		}
 		var damage []string
 		for range 1 + rng.IntN(3) {
-			if damage = append(damage, corrupt(rng, files)); len(files[""]) < 2*pageSize || len(files["-wal"]) < 2*pageSize {
+			if damage = append(damage, corrupt(rng, files)); len(files[""]) < 2*pageSize ||
+				len(files["-wal"]) < 2*pageSize {
 				break
 			}
 		}
@@ -180,7 +182,8 @@ func checkRecovery(t *testing.T, path, label string, w writeHistory, restore Res
 			t.Fatalf("%s: load: %v", label, err)
 		}
 		if try == 1 {
-			unchanged := len(snap.Records) == len(first.Records) && snap.Rev == first.Rev && len(snap.Bad) == len(first.Bad)
+			unchanged := len(snap.Records) == len(first.Records) && snap.Rev == first.Rev &&
+				len(snap.Bad) == len(first.Bad)
 			if len(d.Repairs()) > 0 || !unchanged {
 				t.Errorf("%s: the second open differs: %q", label, d.Repairs())
 			}

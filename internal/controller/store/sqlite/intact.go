@@ -26,8 +26,10 @@ func (d *DB) checkFile(ctx context.Context) error {
 		return d.rescueUnlinked(ctx, "it was replaced by another file while the controller was using it")
 	case info.Size() < d.fileInfo.Size():
 		return apierror.New(v1.FailSQL, "The database %s is damaged; writes are disabled.", d.path).
-			Because("it was truncated from %d to %d bytes while the controller was using it", d.fileInfo.Size(), info.Size()).
-			Fix("Stop the controller and restore the file from a backup. If there is no backup, restart the controller: it serves the readable records and stays in safe mode until you confirm them.")
+			Because("it was truncated from %d to %d bytes while the controller was using it",
+				d.fileInfo.Size(), info.Size()).
+			Fix("Stop the controller and restore the file from a backup. If there is no backup, " +
+				"restart the controller: it serves the readable records and stays in safe mode until you confirm them.")
 	}
 	d.fileInfo = info
 	return nil
@@ -36,19 +38,23 @@ func (d *DB) checkFile(ctx context.Context) error {
 // rescueUnlinked saves the content of a database file that has been unlinked, which would otherwise be lost
 // when this process exits. It returns an error that explains how to recover.
 func (d *DB) rescueUnlinked(ctx context.Context, cause string) error {
-	f := apierror.New(v1.FailSQL, "The database %s is no longer the file that was opened; writes are disabled.", d.path).Because("%s", cause)
+	f := apierror.New(v1.FailSQL, "The database %s is no longer the file that was opened; writes are disabled.",
+		d.path).Because("%s", cause)
 	if d.rescued == "" && d.conn != nil {
 		name, err := d.copyTo(ctx, "rescued")
 		if err != nil {
-			return f.Fix("Stop the controller and restore the file from a backup. Its current content could not be saved: %v.", err)
+			return f.Fix("Stop the controller and restore the file from a backup. "+
+				"Its current content could not be saved: %v.", err)
 		}
 		d.rescued = name
-		d.log.ErrorContext(ctx, "database file was deleted or replaced; saved its content", "path", d.path, "copy", name)
+		d.log.ErrorContext(ctx, "database file was deleted or replaced; saved its content", "path", d.path,
+			"copy", name)
 	}
 	if d.rescued == "" {
 		return f.Fix("Stop the controller, restore the file from a backup, and start the controller again.")
 	}
-	return f.Fix("Its entire content was saved. Stop the controller, move %s to %s, delete %s-wal if it exists, and start the controller again.", d.rescued, d.path, d.path)
+	return f.Fix("Its entire content was saved. Stop the controller, move %s to %s, delete %s-wal if it exists, "+
+		"and start the controller again.", d.rescued, d.path, d.path)
 }
 
 // checkpointAfterFailure checkpoints and truncates the write-ahead log after a failed write. Linux drops
@@ -69,8 +75,10 @@ func (d *DB) checkpointAfterFailure(ctx context.Context) error {
 	}
 	err = errors.Join(err, d.conn.close())
 	d.conn = nil
-	return apierror.New(v1.FailSQL, "The database %s cannot be written; changes are rejected until it is writable again.", d.path).
+	return apierror.New(v1.FailSQL,
+		"The database %s cannot be written; changes are rejected until it is writable again.", d.path).
 		Because("a write to its disk failed, and so did the checkpoint of its write-ahead log: %v", err).
-		Fix("Check the disk (dmesg, free space). The controller recovers automatically once the disk is writable. To move to another disk, stop the controller and copy the file.").
+		Fix("Check the disk (dmesg, free space). The controller recovers automatically once the disk is writable. " +
+			"To move to another disk, stop the controller and copy the file.").
 		Wrap(err)
 }

@@ -29,7 +29,11 @@ func openWithRecord(t *testing.T, path string) (*DB, store.Lease) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Apply(t.Context(), lease, snap.Rev, []store.Change{{Kind: "node", Key: "alpha", Data: []byte(`{}`)}}); err != nil {
+	if _, err := d.Apply(t.Context(), lease, snap.Rev, []store.Change{{
+		Kind: "node",
+		Key:  "alpha",
+		Data: []byte(`{}`),
+	}}); err != nil {
 		t.Fatal(err)
 	}
 	return d, lease
@@ -76,7 +80,11 @@ func TestTruncatedFileIsDetected(t *testing.T) {
 	if err := os.Truncate(path, pageSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}}); err == nil || !strings.Contains(err.Error(), "truncated") {
+	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{
+		Kind: "node",
+		Key:  "bravo",
+		Data: []byte(`{}`),
+	}}); err == nil || !strings.Contains(err.Error(), "truncated") {
 		t.Errorf("%v", err)
 	}
 }
@@ -110,7 +118,11 @@ func TestCheckpointAfterFailedWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.conn, d.needsCheckpoint = nil, true
-	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{Kind: "node", Key: "bravo", Data: []byte(`{}`)}}); err != nil || d.needsCheckpoint {
+	if _, err := d.Apply(t.Context(), lease, 1, []store.Change{{
+		Kind: "node",
+		Key:  "bravo",
+		Data: []byte(`{}`),
+	}}); err != nil || d.needsCheckpoint {
 		t.Errorf("%v, needsCheckpoint %v", err, d.needsCheckpoint)
 	}
 }

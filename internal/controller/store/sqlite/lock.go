@@ -86,7 +86,8 @@ func (l *lock) mark(rev, epoch uint64) {
 func (l *lock) save() {
 	var s checksummer
 	text := fmt.Sprintf("rev=%020d epoch=%020d", l.rev, l.epoch)
-	line := fmt.Sprintf("%s sum=%016x\n%-10d %.64s %s\n", text, uint64(s.meta("mark", text)), os.Getpid(), filepath.Base(os.Args[0]), bootID())
+	line := fmt.Sprintf("%s sum=%016x\n%-10d %.64s %s\n",
+		text, uint64(s.meta("mark", text)), os.Getpid(), filepath.Base(os.Args[0]), bootID())
 	// Failing to write the watermark only makes a later loss harder to detect.
 	_, _ = l.f.WriteAt([]byte(line), 0)
 }

@@ -52,7 +52,12 @@ func TestFilesArePrivate(t *testing.T) {
 	seed(t, d, 1)
 	mustClose(t, d)
 	mustClose(t, mustOpen(t, path))
-	for name, want := range map[string]os.FileMode{dir: 0o700, path: 0o600, path + ".lock": 0o600, siblings(path, "backup")[0]: 0o600} {
+	for name, want := range map[string]os.FileMode{
+		dir:                         0o700,
+		path:                        0o600,
+		path + ".lock":              0o600,
+		siblings(path, "backup")[0]: 0o600,
+	} {
 		info, err := os.Stat(name)
 		if err != nil || info.Mode().Perm() != want {
 			t.Errorf("%s: %v %v, want mode %v", name, info, err, want)
@@ -92,7 +97,8 @@ func TestBadRowsAreQuarantined(t *testing.T) {
 	seed(t, d, 100)
 	var s checksummer
 	mustExec(t, d, "UPDATE object SET data = x'7b7d' WHERE key = 'n00007'")
-	mustExec(t, d, "UPDATE object SET data = ?, sum = ? WHERE key = 'n00008'", []byte("{"), s.object("node", "n00008", 1, []byte("{")))
+	mustExec(t, d, "UPDATE object SET data = ?, sum = ? WHERE key = 'n00008'", []byte("{"),
+		s.object("node", "n00008", 1, []byte("{")))
 	mustExec(t, d, "UPDATE object SET data = 'text' WHERE key = 'n00009'")
 	mustClose(t, d)
 	for range 2 {
@@ -105,14 +111,19 @@ func TestBadRowsAreQuarantined(t *testing.T) {
 	}
 	d = mustOpen(t, path)
 	var kept []byte
-	if err := d.conn.c.QueryRowContext(t.Context(), "SELECT data FROM quarantine WHERE key = 'n00008'").Scan(&kept); err != nil || string(kept) != "{" {
+	if err := d.conn.c.QueryRowContext(t.Context(), "SELECT data FROM quarantine WHERE key = 'n00008'").
+		Scan(&kept); err != nil || string(kept) != "{" {
 		t.Errorf("quarantine holds %q (%v), want the original bytes", kept, err)
 	}
 	l, err := d.Lead(t.Context(), "next", time.Unix(9, 0), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Apply(t.Context(), l, 1, []store.Change{{Kind: "node", Key: "n00008", Data: []byte(`{}`)}}); err != nil {
+	if _, err := d.Apply(t.Context(), l, 1, []store.Change{{
+		Kind: "node",
+		Key:  "n00008",
+		Data: []byte(`{}`),
+	}}); err != nil {
 		t.Fatal(err)
 	}
 	if snap, err := d.Load(t.Context()); err != nil || len(snap.Bad) != 2 || len(snap.Records) != 98 {
@@ -160,8 +171,17 @@ func TestUpgradeCreatesBackup(t *testing.T) {
 	d := mustOpen(t, path)
 	seed(t, d, 5)
 	mustClose(t, d)
-	next := options{now: time.Now, migrations: append(migrations(), migration{version: 2, statements: []string{"CREATE TABLE more (a)"}})}
-	broken := options{now: time.Now, migrations: append(migrations(), migration{version: 2, statements: []string{"CREATE TABLE more (a)", "nonsense"}})}
+	next := options{
+		now:        time.Now,
+		migrations: append(migrations(), migration{version: 2, statements: []string{"CREATE TABLE more (a)"}}),
+	}
+	broken := options{
+		now: time.Now,
+		migrations: append(migrations(), migration{
+			version:    2,
+			statements: []string{"CREATE TABLE more (a)", "nonsense"},
+		}),
+	}
 	if d, err := open(t.Context(), path, discardLogger(), broken); err == nil {
 		mustClose(t, d)
 		t.Fatal("a failing migration was reported as successful")
@@ -238,7 +258,11 @@ func TestFullDatabase(t *testing.T) {
 	d := mustOpen(t, path)
 	l := seed(t, d, 10)
 	mustExec(t, d, "PRAGMA max_page_count = 30")
-	big := []store.Change{{Kind: "k", Key: "small", Data: []byte(`1`)}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)}}
+	big := []store.Change{{
+		Kind: "k",
+		Key:  "small",
+		Data: []byte(`1`),
+	}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)}}
 	checkFull(t, d, l, big, func() { mustExec(t, d, "PRAGMA max_page_count = 1000000") })
 }
 
@@ -278,7 +302,11 @@ func TestFullFileSystem(t *testing.T) {
 	if err := os.WriteFile(ballast, make([]byte, 1600<<10), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cs := []store.Change{{Kind: "k", Key: "small", Data: []byte(`1`)}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 500<<10) + `"`)}}
+	cs := []store.Change{{
+		Kind: "k",
+		Key:  "small",
+		Data: []byte(`1`),
+	}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 500<<10) + `"`)}}
 	checkFull(t, d, l, cs, func() {
 		if err := os.Remove(ballast); err != nil {
 			t.Fatal(err)
@@ -294,7 +322,11 @@ func TestLoadResolvesUnknownOutcome(t *testing.T) {
 	}
 	d := mustOpen(t, filepath.Join(t.TempDir(), "holdfast.db"))
 	l := seed(t, d, 2000)
-	cs := []store.Change{{Kind: "k", Key: "small", Data: []byte(`1`)}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)}}
+	cs := []store.Change{{
+		Kind: "k",
+		Key:  "small",
+		Data: []byte(`1`),
+	}, {Kind: "k", Key: "big", Data: []byte(`"` + strings.Repeat("x", 1<<20) + `"`)}}
 	err := withFileLimit(t, size(d.path+"-wal")+100<<10, func() error {
 		_, err := d.Apply(t.Context(), l, 1, cs)
 		return err

@@ -132,7 +132,11 @@ func (d *DB) RequireConfirmation(ctx context.Context, reason string) error {
 	}
 	d.loaded = nil
 	err := d.conn.write(ctx, func(ctx context.Context) error {
-		return d.conn.addQuarantine(ctx, []quarantined{{Reason: reason, Data: []byte(lostMarker), At: d.opt.now().UnixNano()}})
+		return d.conn.addQuarantine(ctx, []quarantined{{
+			Reason: reason,
+			Data:   []byte(lostMarker),
+			At:     d.opt.now().UnixNano(),
+		}})
 	})
 	if err != nil {
 		return d.handleWriteError(fmt.Errorf("cannot store the report: %w", err))
@@ -147,7 +151,8 @@ func (d *DB) Acknowledge(ctx context.Context) error {
 
 // AcknowledgeDamage is like Acknowledge, but keeps reporting that the database may be missing definitions.
 func (d *DB) AcknowledgeDamage(ctx context.Context) error {
-	return d.acknowledge(ctx, "UPDATE quarantine SET acked = 1 WHERE acked = 0 AND NOT (kind = '' AND data = CAST('"+lostMarker+"' AS BLOB))")
+	return d.acknowledge(ctx, "UPDATE quarantine SET acked = 1 WHERE acked = 0 AND NOT (kind = '' AND data = CAST('"+
+		lostMarker+"' AS BLOB))")
 }
 
 func (d *DB) acknowledge(ctx context.Context, update string) error {

@@ -88,7 +88,8 @@ func (d *DB) restore(ctx context.Context, c *content) string {
 	c.setRecords(backup.Records)
 	c.bad = nil
 	c.state.Rev = max(c.state.Rev, backup.Rev)
-	return fmt.Sprintf("the records were restored from %s, at revision %d; any later changes are missing", source, backup.Rev)
+	return fmt.Sprintf("the records were restored from %s, at revision %d; any later changes are missing",
+		source, backup.Rev)
 }
 
 // newestBackup returns the newest state that the backups provide, and its source. Without a usable
@@ -122,7 +123,9 @@ func (c *content) setRecords(records []store.Record) {
 	slices.SortFunc(c.records, func(a, b store.Record) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key), cmp.Compare(b.Rev, a.Rev))
 	})
-	c.records = slices.CompactFunc(c.records, func(a, b store.Record) bool { return a.Kind == b.Kind && a.Key == b.Key })
+	c.records = slices.CompactFunc(c.records, func(a, b store.Record) bool {
+		return a.Kind == b.Kind && a.Key == b.Key
+	})
 	c.digest = 0
 	var s checksummer
 	for _, r := range c.records {
@@ -155,7 +158,8 @@ func finishSwap(path string) error {
 			return err
 		}
 	}
-	return errors.Join(atomicfile.SyncDir(filepath.Dir(path)), os.Rename(path+salvagedSuffix, path), atomicfile.SyncDir(filepath.Dir(path)))
+	return errors.Join(atomicfile.SyncDir(filepath.Dir(path)), os.Rename(path+salvagedSuffix, path),
+		atomicfile.SyncDir(filepath.Dir(path)))
 }
 
 // linkOrCopy hard-links a file, or copies it if linking fails.

@@ -87,6 +87,7 @@ func (d *DB) upgrade(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot back up the database before the schema migration: %w", err)
 	}
-	d.log.InfoContext(ctx, "migrating the database schema", "from", version, "to", latestVersion(d.opt.migrations), "copy", file)
+	d.log.InfoContext(ctx, "migrating the database schema", "from", version, "to", latestVersion(d.opt.migrations),
+		"copy", file)
 	return d.conn.migrate(ctx, version, d.opt.migrations)
 }

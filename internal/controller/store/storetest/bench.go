@@ -18,7 +18,11 @@ func Bench(b *testing.B, st store.Store) {
 		b.Fatal(err)
 	}
 	record := func(i int) store.Change {
-		return store.Change{Kind: "resource", Key: fmt.Sprintf("pvc-%08x/node-%d", i, i%3), Data: fmt.Appendf(nil, `{"i":%d,"pad":%q}`, i, strings.Repeat("x", 200+i%600))}
+		return store.Change{
+			Kind: "resource",
+			Key:  fmt.Sprintf("pvc-%08x/node-%d", i, i%3),
+			Data: fmt.Appendf(nil, `{"i":%d,"pad":%q}`, i, strings.Repeat("x", 200+i%600)),
+		}
 	}
 	all := make([]store.Change, rows)
 	for i := range all {

@@ -43,7 +43,8 @@ func testEmptyBatch(t *testing.T, open Open) {
 func testSorted(t *testing.T, open Open) {
 	st, reopen := open(t)
 	apply(t, st, lead(t, st, "a", start), 0,
-		put("b", "a", `1`), put("a", "z", `1`), put("a", "Z", `1`), put("a", "zz", `1`), put("a", "é", `1`), put("B", "a", `1`))
+		put("b", "a", `1`), put("a", "z", `1`), put("a", "Z", `1`), put("a", "zz", `1`), put("a", "é", `1`),
+		put("B", "a", `1`))
 	want := []store.Record{rec("B", "a", 1, `1`), rec("a", "Z", 1, `1`), rec("a", "z", 1, `1`),
 		rec("a", "zz", 1, `1`), rec("a", "é", 1, `1`), rec("b", "a", 1, `1`)}
 	wantContent(t, st, 1, want...)
@@ -93,7 +94,8 @@ func testUnicode(t *testing.T, open Open) {
 		}
 	}
 	if len(snap.Records) != len(keys) || len(snap.Bad) != 0 {
-		t.Errorf("got %d records and bad records %v, want %d records and no bad records", len(snap.Records), snap.Bad, len(keys))
+		t.Errorf("got %d records and bad records %v, want %d records and no bad records",
+			len(snap.Records), snap.Bad, len(keys))
 	}
 }
 
@@ -128,7 +130,8 @@ func testLargeBatch(t *testing.T, open Open) {
 	}
 	for _, r := range snap.Records {
 		if len(r.Data) != sizes[r.Key] || r.Rev != 1 {
-			t.Fatalf("record %s has %d bytes at revision %d, want %d bytes at revision 1", r.Key, len(r.Data), r.Rev, sizes[r.Key])
+			t.Fatalf("record %s has %d bytes at revision %d, want %d bytes at revision 1",
+				r.Key, len(r.Data), r.Rev, sizes[r.Key])
 		}
 	}
 }

@@ -55,7 +55,8 @@ func testConcurrent(t *testing.T, open Open) {
 		if winner < 0 {
 			t.Fatalf("no writer won revision %d: %v", round+1, errs)
 		}
-		wantContent(t, st, round+1, rec("k", "a", round+1, fmt.Sprint(winner)), rec("k", "b", round+1, fmt.Sprint(winner)))
+		wantContent(t, st, round+1, rec("k", "a", round+1, fmt.Sprint(winner)),
+			rec("k", "b", round+1, fmt.Sprint(winner)))
 	}
 }
 

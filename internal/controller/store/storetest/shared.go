@@ -30,7 +30,8 @@ func testAnnounce(t *testing.T, open Open) {
 	wantContent(t, st, 0)
 	b := lead(t, st, "b", start.Add(2*ttl))
 	want("b", "")
-	wantErr(t, "announcement by a deposed controller", shared.Announce(t.Context(), a, []byte("stale notice")), store.ErrDeposed)
+	wantErr(t, "announcement by a deposed controller", shared.Announce(t.Context(), a, []byte("stale notice")),
+		store.ErrDeposed)
 	want("b", "")
 	if err := shared.Announce(t.Context(), b, []byte("me")); err != nil {
 		t.Fatal(err)

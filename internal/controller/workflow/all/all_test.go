@@ -59,54 +59,133 @@ type scenario struct {
 func scenarios() []scenario {
 	now := time.Unix(1, 0)
 	snapshot := func(tx *model.Tx) {
-		tx.PutSnapshot(&model.SnapshotDefinition{Definition: "r", Name: "s", UUID: "s", Nodes: []model.SnapshotNode{{Node: "a"}}})
+		tx.PutSnapshot(&model.SnapshotDefinition{
+			Definition: "r",
+			Name:       "s",
+			UUID:       "s",
+			Nodes:      []model.SnapshotNode{{Node: "a"}},
+		})
 	}
 	grow := func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 		d.Volumes[0].Resize = &model.Resize{FromKiB: 1024, Step: link.GrowZeroing}
 	}
 	return []scenario{
-		{dir: "joining", want: "the replica is waiting for node 'b'", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			a.DRBD.Membership.Stage = model.StageExcluded
-		}},
-		{dir: "toggling", want: "the disk", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			a.Diskless, a.Toggle = model.DRBDDiskless, model.ToggleAddRequested
-		}},
-		{dir: "toggling", want: "the disk is retained", fix: true, soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			a.Toggle, a.ToggleTo = model.ToggleRemoveRequested, model.DRBDDiskless
-		}},
-		{dir: "migrating", want: "data is being migrated here", change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			a.Props = map[string]string{"MigrateFrom": "b"}
-		}},
+		{
+			dir:  "joining",
+			want: "the replica is waiting for node 'b'",
+			fix:  true,
+			soon: true,
+			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				a.DRBD.Membership.Stage = model.StageExcluded
+			},
+		},
+		{
+			dir:  "toggling",
+			want: "the disk",
+			fix:  true,
+			soon: true,
+			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				a.Diskless, a.Toggle = model.DRBDDiskless, model.ToggleAddRequested
+			},
+		},
+		{
+			dir:  "toggling",
+			want: "the disk is retained",
+			fix:  true,
+			soon: true,
+			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				a.Toggle, a.ToggleTo = model.ToggleRemoveRequested, model.DRBDDiskless
+			},
+		},
+		{
+			dir:  "migrating",
+			want: "data is being migrated here",
+			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				a.Props = map[string]string{"MigrateFrom": "b"}
+			},
+		},
 		{dir: "initialsync", want: "a new volume", soon: true, change: withNewVolume},
 		{dir: "initialsync", offline: []string{"b"}, want: "a new volume", fix: true, change: withNewVolume},
 		{dir: "resizing", want: "the size", soon: true, change: grow},
 		{dir: "resizing", offline: []string{"b"}, want: "the size", fix: true, change: grow},
-		{dir: "formatting", want: "the file system", soon: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true }},
-		{dir: "formatting", offline: []string{"b"}, want: "the file system", fix: true, change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true }},
-		{dir: "snapshotting", offline: []string{"a"}, want: "the snapshot", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { snapshot(tx) }},
-		{dir: "restoring", want: "the data of snapshot", change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			a.Volumes[0].From = &model.Origin{Definition: "o", Snapshot: "s"}
-		}},
+		{
+			dir:    "formatting",
+			want:   "the file system",
+			soon:   true,
+			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
+		},
+		{
+			dir:     "formatting",
+			offline: []string{"b"},
+			want:    "the file system",
+			fix:     true,
+			change:  func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) { a.Volumes[0].Format = true },
+		},
+		{
+			dir:     "snapshotting",
+			offline: []string{"a"},
+			want:    "the snapshot",
+			fix:     true,
+			change:  func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) { snapshot(tx) },
+		},
+		{
+			dir:  "restoring",
+			want: "the data of snapshot",
+			change: func(_ *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				a.Volumes[0].From = &model.Origin{Definition: "o", Snapshot: "s"}
+			},
+		},
 		{dir: "cloning", want: "the data", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
 			d.Clone = &model.Clone{Source: "o", Snapshot: "s", Copying: true}
 		}},
-		{dir: "rollback", want: "the replicas on node 'c'", fix: true, change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
-			d.Rollback = &model.Rollback{Snapshot: "s", Missing: []model.Resource{{Definition: "r", Node: "c"}}}
-		}},
-		{dir: "rollback", want: "the deletion of the old replicas", change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
-			d.Deleting, d.Rollback = &now, &model.Rollback{Snapshot: "s", Safety: "t"}
-		}},
-		{dir: "backingup", want: "its completion", fix: true, change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
-			tx.PutTransfer(&model.Transfer{ID: "1", Kind: model.TransferBackup, Definition: "r", Remote: "s3", Phase: model.TransferQueued})
-		}},
-		{dir: "handover", want: "the shared volumes", fix: true, soon: true, change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
-			tx.PutPool(&model.Pool{Node: "a", Name: "san", SharedSpace: "array"})
-			a.Volumes[0].Pool, a.Inactive, b.Standby = "san", true, "array"
-		}},
-		{dir: "repair", want: "its data will be discarded", fix: true, change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
-			snapshot(tx)
-			a.DRBD.PendingDiscard = &model.PendingDiscard{Survivors: []string{"b"}, Snapshot: "s"}
-		}},
+		{
+			dir:  "rollback",
+			want: "the replicas on node 'c'",
+			fix:  true,
+			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+				d.Rollback = &model.Rollback{Snapshot: "s", Missing: []model.Resource{{Definition: "r", Node: "c"}}}
+			},
+		},
+		{
+			dir:  "rollback",
+			want: "the deletion of the old replicas",
+			change: func(_ *model.Tx, d *model.Definition, _, _ *model.Resource) {
+				d.Deleting, d.Rollback = &now, &model.Rollback{Snapshot: "s", Safety: "t"}
+			},
+		},
+		{
+			dir:  "backingup",
+			want: "its completion",
+			fix:  true,
+			change: func(tx *model.Tx, _ *model.Definition, _, _ *model.Resource) {
+				tx.PutTransfer(&model.Transfer{
+					ID:         "1",
+					Kind:       model.TransferBackup,
+					Definition: "r",
+					Remote:     "s3",
+					Phase:      model.TransferQueued,
+				})
+			},
+		},
+		{
+			dir:  "handover",
+			want: "the shared volumes",
+			fix:  true,
+			soon: true,
+			change: func(tx *model.Tx, _ *model.Definition, a, b *model.Resource) {
+				tx.PutPool(&model.Pool{Node: "a", Name: "san", SharedSpace: "array"})
+				a.Volumes[0].Pool, a.Inactive, b.Standby = "san", true, "array"
+			},
+		},
+		{
+			dir:  "repair",
+			want: "its data will be discarded",
+			fix:  true,
+			change: func(tx *model.Tx, _ *model.Definition, a, _ *model.Resource) {
+				snapshot(tx)
+				a.DRBD.PendingDiscard = &model.PendingDiscard{Survivors: []string{"b"}, Snapshot: "s"}
+			},
+		},
 	}
 }
 
@@ -121,7 +200,12 @@ func withNewVolume(_ *model.Tx, d *model.Definition, a, b *model.Resource) {
 func (s scenario) world() *model.World {
 	tx := model.NewWorld().Begin(model.Env{Now: time.Unix(1, 0)})
 	stack := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}
-	d := &model.Definition{Name: "r", UUID: "r", Stack: stack, Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 2048, Minor: 1000, Initialized: true}}}
+	d := &model.Definition{
+		Name:    "r",
+		UUID:    "r",
+		Stack:   stack,
+		Volumes: []model.VolumeDefinition{{Number: 0, SizeKiB: 2048, Minor: 1000, Initialized: true}},
+	}
 	var rs []*model.Resource
 	for i, n := range []string{"a", "b"} {
 		tx.PutNode(&model.Node{Name: n, UUID: n, Type: model.NodeSatellite})
@@ -130,8 +214,14 @@ func (s scenario) world() *model.World {
 			state = model.ConnOffline
 		}
 		tx.SetNodeStatus(&model.NodeStatus{Node: n, State: state})
-		rs = append(rs, &model.Resource{Definition: "r", Node: n, UUID: n, Stack: stack, DRBD: &model.ReplicaDRBD{NodeID: i, Ports: []int{7000}},
-			Volumes: []model.Volume{{Number: 0, UUID: n, Created: true}}})
+		rs = append(rs, &model.Resource{
+			Definition: "r",
+			Node:       n,
+			UUID:       n,
+			Stack:      stack,
+			DRBD:       &model.ReplicaDRBD{NodeID: i, Ports: []int{7000}},
+			Volumes:    []model.Volume{{Number: 0, UUID: n, Created: true}},
+		})
 	}
 	tx.PutDefinition(d)
 	s.change(tx, d, rs[0], rs[1])

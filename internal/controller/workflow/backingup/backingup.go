@@ -19,9 +19,15 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		if !t.Active() {
 			continue
 		}
-		wait := workflow.Wait{Object: describeObject(t), Desired: desiredState(t.Kind), Missing: "its completion", Reason: describePhase(t)}
+		wait := workflow.Wait{
+			Object:  describeObject(t),
+			Desired: desiredState(t.Kind),
+			Missing: "its completion",
+			Reason:  describePhase(t),
+		}
 		if t.Phase != model.TransferCleaning && t.Kind != model.TransferDelete {
-			wait.Correction = "'backup list " + t.Remote + "' shows the progress; 'backup abort " + t.Remote + " " + t.Definition + "' stops it."
+			wait.Correction = "'backup list " + t.Remote + "' shows the progress; 'backup abort " + t.Remote + " " +
+				t.Definition + "' stops it."
 		}
 		out = append(out, wait)
 	}

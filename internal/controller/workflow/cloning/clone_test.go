@@ -13,7 +13,9 @@ import (
 	"github.com/holdfast-storage/holdfast/test/simhost"
 )
 
-func mustClone(t *testing.T, c *clustertest.Cluster, source string, in v1.ResourceDefinitionCloneRequest) v1.ResourceDefinitionCloneStarted {
+func mustClone(
+	t *testing.T, c *clustertest.Cluster, source string, in v1.ResourceDefinitionCloneRequest,
+) v1.ResourceDefinitionCloneStarted {
 	t.Helper()
 	status, resp := c.Call("POST", "/v1/resource-definitions/"+source+"/clone", in)
 	var out v1.ResourceDefinitionCloneStarted
@@ -36,9 +38,18 @@ func TestCloneInUse(t *testing.T) {
 		if err := c.Node("n3").Machine.Hold(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
-		c.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"Aux/a": "1", "Aux/b": "2", "DrbdOptions/Net/protocol": "C"}})
+		c.Must("PUT", "/v1/resource-definitions/aa", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+			"Aux/a":                    "1",
+			"Aux/b":                    "2",
+			"DrbdOptions/Net/protocol": "C",
+		}})
 		c.Network.HoldResync(true)
-		started := mustClone(t, c, "aa", v1.ResourceDefinitionCloneRequest{Name: "copy", ResourceGroup: "two", DeleteProps: []string{"Aux/b"}, OverrideProps: map[string]string{"Aux/c": "3"}})
+		started := mustClone(t, c, "aa", v1.ResourceDefinitionCloneRequest{
+			Name:          "copy",
+			ResourceGroup: "two",
+			DeleteProps:   []string{"Aux/b"},
+			OverrideProps: map[string]string{"Aux/c": "3"},
+		})
 		namesOK := started.SourceName == "aa" && started.CloneName == "copy"
 		if started.Location != "/v1/resource-definitions/aa/clone/copy" || !namesOK || len(started.Messages) == 0 {
 			t.Errorf("clone response = %+v", started)
@@ -79,7 +90,10 @@ func TestCloneOfEncryptedVolumes(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustClone(t, c, "web", v1.ResourceDefinitionCloneRequest{Name: "same"})
-		mustClone(t, c, "web", v1.ResourceDefinitionCloneRequest{Name: "other", VolumePassphrases: []string{"new passphrase"}})
+		mustClone(t, c, "web", v1.ResourceDefinitionCloneRequest{
+			Name:              "other",
+			VolumePassphrases: []string{"new passphrase"},
+		})
 		for _, name := range []string{"same", "other"} {
 			c.AwaitDisks(name, map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		}
@@ -98,7 +112,8 @@ func TestCloneOfEncryptedVolumes(t *testing.T) {
 
 // passphraseUnlocks reports whether a passphrase unlocks the LUKS container of a resource on a node.
 func passphraseUnlocks(t *testing.T, c *clustertest.Cluster, node, resource, passphrase string) bool {
-	for _, r := range cluster.Get[[]v1.ResourceWithVolumes](c, "/v1/view/resources?resources="+resource+"&nodes="+node) {
+	for _, r := range cluster.Get[[]v1.ResourceWithVolumes](c,
+		"/v1/view/resources?resources="+resource+"&nodes="+node) {
 		for _, l := range r.Volumes[0].LayerDataList {
 			if data, ok := l.Data.(map[string]any); ok && l.Type == v1.LayerTypeLuks {
 				return c.Node(node).LUKS.UnlockedBy(data["backing_device"].(string), passphrase)

@@ -20,10 +20,15 @@ func waits(_ *model.World, d *model.Definition) []workflow.Wait {
 	if d.Clone == nil || d.Clone.Snapshot == "" || d.Deleting != nil {
 		return nil
 	}
-	wait := workflow.Wait{Object: describe.DefinitionName(d.Name), Desired: "a clone of '" + d.Clone.Source + "'", Missing: "the snapshot of '" + d.Clone.Source + "'",
-		Reason: "I/O on the source is suspended while the snapshot is taken on all nodes at the same time"}
+	wait := workflow.Wait{
+		Object:  describe.DefinitionName(d.Name),
+		Desired: "a clone of '" + d.Clone.Source + "'",
+		Missing: "the snapshot of '" + d.Clone.Source + "'",
+		Reason:  "I/O on the source is suspended while the snapshot is taken on all nodes at the same time",
+	}
 	if d.Clone.Copying {
-		wait.Missing, wait.Reason = "the data", "the nodes are creating the volumes from snapshot '"+d.Clone.Snapshot+"' of '"+d.Clone.Source+"'"
+		wait.Missing, wait.Reason = "the data", "the nodes are creating the volumes from snapshot '"+d.Clone.Snapshot+
+			"' of '"+d.Clone.Source+"'"
 	}
 	return []workflow.Wait{wait}
 }
@@ -71,7 +76,8 @@ func Abort(tx *model.Tx, name string) {
 // IsComplete reports whether a clone has a replica with all of its data.
 func IsComplete(w *model.World, d *model.Definition) bool {
 	for r := range w.Resources.Under(d.Name) {
-		if r.Deleting == nil && r.Diskless == model.Diskful && !slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created }) {
+		if r.Deleting == nil && r.Diskless == model.Diskful &&
+			!slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return !v.Created }) {
 			return true
 		}
 	}

@@ -25,10 +25,15 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		if !desired.NeedsFormat(w, r) {
 			continue
 		}
-		wait := workflow.Wait{Node: r.Node, Missing: "the file system of a new volume", Reason: "it is created once the device is usable"}
+		wait := workflow.Wait{
+			Node:    r.Node,
+			Missing: "the file system of a new volume",
+			Reason:  "it is created once the device is usable",
+		}
 		// Without the other nodes, the device may have no quorum.
 		if offline := replica.OfflineDiskfulNodes(w, d.Name); len(offline) > 0 {
-			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached", "Start the satellites on those nodes."
+			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached",
+				"Start the satellites on those nodes."
 		} else {
 			wait.Soon = !prop.IsTrue(r.Props[replica.KeySkipDisk])
 		}

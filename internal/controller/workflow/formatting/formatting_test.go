@@ -46,9 +46,11 @@ func TestFileSystemCreatedOnce(t *testing.T) {
 		}
 		c.StartWithDRBD(3)
 		defer c.Close()
-		c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{OverrideProps: map[string]string{"FileSystem/Type": "ext4"}})
+		c.Must("PUT", "/v1/resource-groups/two",
+			v1.ResourceGroupModify{OverrideProps: map[string]string{"FileSystem/Type": "ext4"}})
 		c.Spawn("two", "data")
-		c.Must("POST", "/v1/resource-definitions/data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true})
+		c.Must("POST", "/v1/resource-definitions/data/resources/n3/make-available",
+			v1.ResourceMakeAvailable{Diskful: true})
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		time.Sleep(time.Minute) // simulated time
 		mu.Lock()
@@ -88,15 +90,17 @@ func TestMountableWhenDone(t *testing.T) {
 				}
 				cl.StartWithDRBD(3)
 				defer cl.Close()
-				cl.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{OverrideProps: map[string]string{"FileSystem/Type": "ext4"},
-					SelectFilter: &v1.AutoSelectFilter{LayerStack: c.stack}})
+				cl.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{
+					OverrideProps: map[string]string{"FileSystem/Type": "ext4"},
+					SelectFilter:  &v1.AutoSelectFilter{LayerStack: c.stack},
+				})
 				resp := cl.Spawn("two", "data")
 				if got := int(created.Load()); got != c.want {
 					t.Errorf("%d file systems existed when the request returned, want %d", got, c.want)
 				}
 				for _, rc := range resp {
 					unreplicated := c.want > 1 && strings.Contains(rc.Message, "is not replicated")
-					if rc.RetCode.IsWarning() && !unreplicated || rc.RetCode.IsError() {
+					if (rc.RetCode.IsWarning() && !unreplicated) || rc.RetCode.IsError() {
 						t.Errorf("unexpected entry in the response: %+v", rc)
 					}
 				}

@@ -23,8 +23,13 @@ func waits(w *model.World, d *model.Definition) (out []workflow.Wait) {
 	for r := range w.Resources.Under(d.Name) {
 		if owner := sharedpool.Owner(w, d.Name, r.Standby); owner != nil && !r.Inactive && r.Deleting == nil {
 			st, ok := replica.CurrentStatus(w, owner)
-			out = append(out, workflow.Wait{Node: r.Node, Missing: "the shared volumes", Reason: describe.NodeName(owner.Node) + " has not deactivated them yet",
-				Correction: "Stop using the volumes on that node.", Soon: !ok || st.Problem == nil})
+			out = append(out, workflow.Wait{
+				Node:       r.Node,
+				Missing:    "the shared volumes",
+				Reason:     describe.NodeName(owner.Node) + " has not deactivated them yet",
+				Correction: "Stop using the volumes on that node.",
+				Soon:       !ok || st.Problem == nil,
+			})
 		}
 	}
 	return out
@@ -40,7 +45,8 @@ func advance(tx *model.Tx, d *model.Definition) {
 
 // promoteStandby makes a standby replica the owner if that is due, and reports whether it did.
 func promoteStandby(tx *model.Tx, r *model.Resource) bool {
-	owner, previousOwner := sharedpool.Owner(tx.World, r.Definition, r.Standby), sharedpool.Owner(tx.Base(), r.Definition, r.Standby)
+	owner, previousOwner := sharedpool.Owner(tx.World, r.Definition, r.Standby), sharedpool.Owner(tx.Base(),
+		r.Definition, r.Standby)
 	switch {
 	case owner != nil && owner.Deleting == nil:
 		if r.Inactive || !hasReleased(tx.World, owner) {

@@ -62,8 +62,9 @@ func TestVolumeAddedWithFullPool(t *testing.T) {
 			t.Fatal(err)
 		}
 		n2.Machine.Fill("/pool", 0)
-		status, body := c.Call("POST", "/v1/resource-definitions/data/volume-definitions?wait=10s", v1.VolumeDefinitionCreate{
-			VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		status, body := c.Call("POST", "/v1/resource-definitions/data/volume-definitions?wait=10s",
+			v1.VolumeDefinitionCreate{
+				VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		if status < 400 || !strings.Contains(string(body), "n2") {
 			t.Errorf("the full pool is not reported: %d %s", status, body)
 		}
@@ -102,7 +103,8 @@ func TestVolumeAddedWithFailedDisk(t *testing.T) {
 		if got := n2.DRBD.Inspect("data", 1).Disk; got != "UpToDate" {
 			t.Errorf("disk state of the new volume on n2 = %q, want UpToDate", got)
 		}
-		c.Must("PUT", "/v1/resource-definitions/data/resources/n1", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
+		c.Must("PUT", "/v1/resource-definitions/data/resources/n1",
+			v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		time.Sleep(time.Minute) // simulated time
 		for _, n := range []*cluster.Node{n1, n2} {
 			if got := n.DRBD.Inspect("data", 1).Disk; got != "UpToDate" {

@@ -25,13 +25,19 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		if !desired.HasWithheldVolume(w, r) {
 			continue
 		}
-		wait := workflow.Wait{Node: r.Node, Missing: "a new volume", Reason: "the volume is added on this node once a diskful replica has its initial data"}
+		wait := workflow.Wait{
+			Node:    r.Node,
+			Missing: "a new volume",
+			Reason:  "the volume is added on this node once a diskful replica has its initial data",
+		}
 		offline := replica.OfflineDiskfulNodes(w, d.Name)
 		switch {
 		case len(offline) > 0:
-			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached", "Start the satellites on those nodes."
+			wait.Reason, wait.Correction = wait.Reason+", and "+describe.NodeNames(offline)+" cannot be reached",
+				"Start the satellites on those nodes."
 		case !slices.ContainsFunc(replica.Replicas(w, d.Name), replica.HasActiveDisk):
-			wait.Reason, wait.Correction = wait.Reason+", and no diskful replica is active", "Activate a diskful replica with 'resource activate', or create one."
+			wait.Reason, wait.Correction = wait.Reason+", and no diskful replica is active",
+				"Activate a diskful replica with 'resource activate', or create one."
 		default:
 			wait.Soon = true
 		}

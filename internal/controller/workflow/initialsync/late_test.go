@@ -19,7 +19,9 @@ func TestLateFirstReplica(t *testing.T) {
 			c.Spawn("three", "data")
 			for _, n := range []string{"n1", "n2", "n3"} {
 				if n != late {
-					clustertest.Await(t, "data on "+n+" is UpToDate", func() bool { return c.Node(n).DRBD.Inspect("data", 0).Disk == "UpToDate" })
+					clustertest.Await(t, "data on "+n+" is UpToDate", func() bool {
+						return c.Node(n).DRBD.Inspect("data", 0).Disk == "UpToDate"
+					})
 					c.WriteData(n, "written on "+n)
 				}
 			}

@@ -48,10 +48,14 @@ func DescribeBlockers(w *model.World, r *model.Resource) (missing, reason, fix s
 	unaware, withoutQuorum := replica.BlockingNodes(w, r)
 	switch {
 	case len(withoutQuorum) > 0:
-		return "is waiting for quorum on " + describe.NodeNames(withoutQuorum), "too few nodes are connected there, so the data may be stale, and the vote of a new replica must not give it quorum",
-			"Bring the other nodes back or repair the network between them; the operation then continues automatically. Use 'node lost' for nodes that are permanently lost."
+		return "is waiting for quorum on " + describe.NodeNames(withoutQuorum), "too few nodes are connected there, " +
+				"so the data may be stale, and the vote of a new replica must not give it quorum",
+			"Bring the other nodes back or repair the network between them; " +
+				"the operation then continues automatically. Use 'node lost' for nodes that are permanently lost."
 	case len(unaware) > 0:
-		return "is waiting for " + describe.NodeNames(unaware), "writes on a node that does not know about the replica yet would not reach it",
+		return "is waiting for " +
+				describe.NodeNames(unaware), "writes on a node that does not know about the replica yet " +
+				"would not reach it",
 			"Start the satellites on those nodes; the operation then continues automatically."
 	}
 	return "", "", ""

@@ -21,11 +21,16 @@ func TestSpare(t *testing.T) {
 		offline bool
 		spares  []string
 	}{
-		"one of two replicas offline":             {group: "two", nodes: 4, offline: true, spares: []string{"n4"}},
-		"one of two replicas offline, two spares": {group: "two", nodes: 5, offline: true, spares: []string{"n4", "n5"}},
-		"one of three replicas offline":           {group: "three", nodes: 4, offline: true, spares: []string{"n4"}},
-		"single replica, quorum majority":         {group: "one", nodes: 3, quorum: "majority", spares: []string{"n3"}},
-		"single replica, quorum all":              {group: "one", nodes: 3, quorum: "all", spares: []string{"n3"}},
+		"one of two replicas offline": {group: "two", nodes: 4, offline: true, spares: []string{"n4"}},
+		"one of two replicas offline, two spares": {
+			group:   "two",
+			nodes:   5,
+			offline: true,
+			spares:  []string{"n4", "n5"},
+		},
+		"one of three replicas offline":   {group: "three", nodes: 4, offline: true, spares: []string{"n4"}},
+		"single replica, quorum majority": {group: "one", nodes: 3, quorum: "majority", spares: []string{"n3"}},
+		"single replica, quorum all":      {group: "one", nodes: 3, quorum: "all", spares: []string{"n3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -35,7 +40,10 @@ func TestSpare(t *testing.T) {
 				c.Spawn(tc.group, "data")
 				time.Sleep(time.Minute) // simulated time
 				if tc.quorum != "" {
-					c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": tc.quorum}})
+					c.Must("PUT", "/v1/resource-definitions/data",
+						v1.ResourceDefinitionModify{
+							OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": tc.quorum},
+						})
 				}
 				if tc.offline {
 					c.Network.Isolate("n2")
@@ -43,7 +51,8 @@ func TestSpare(t *testing.T) {
 					time.Sleep(time.Minute) // simulated time
 				}
 				for _, spare := range tc.spares {
-					c.Must("POST", "/v1/resource-definitions/data/resources/"+spare, v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
+					c.Must("POST", "/v1/resource-definitions/data/resources/"+spare,
+						v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
 				}
 				time.Sleep(time.Minute) // simulated time
 				got := c.DiskStates("data")
@@ -72,7 +81,8 @@ func TestSpareBeforeDRBDNoticesTheFailure(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		c.Node("n2").Cut(true)
 		time.Sleep(time.Minute) // simulated time
-		c.Call("POST", "/v1/resource-definitions/data/resources/n4", v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
+		c.Call("POST", "/v1/resource-definitions/data/resources/n4",
+			v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
 		c.Network.Isolate("n2")
 		time.Sleep(2 * time.Minute) // simulated time
 		got := c.DiskStates("data")
@@ -129,9 +139,11 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 		for _, name := range names {
 			c.DefineResource(name, nil)
 			c.Must("POST", "/v1/resource-definitions/"+name+"/resources",
-				[]v1.ResourceCreate{clustertest.OnPool("n1", "pool"), clustertest.OnPool("n2", "pool"), clustertest.OnPool("n3", "pool")})
+				[]v1.ResourceCreate{clustertest.OnPool("n1", "pool"), clustertest.OnPool("n2", "pool"),
+					clustertest.OnPool("n3", "pool")})
 			c.AwaitDisks(name, map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
-			if err := c.Node("n1").Machine.SetMark(c.DevicePath(name, "n1"), simhost.MarkData, "data of "+name); err != nil {
+			if err := c.Node("n1").Machine.SetMark(c.DevicePath(name, "n1"), simhost.MarkData,
+				"data of "+name); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -139,7 +151,8 @@ func TestReplacementsWhileNodeIsOffline(t *testing.T) {
 		c.Node("n2").Cut(true)
 		time.Sleep(time.Minute) // simulated time
 		for _, name := range names {
-			c.Must("POST", "/v1/resource-definitions/"+name+"/resources", []v1.ResourceCreate{clustertest.OnPool("n4", "pool")})
+			c.Must("POST", "/v1/resource-definitions/"+name+"/resources",
+				[]v1.ResourceCreate{clustertest.OnPool("n4", "pool")})
 		}
 		time.Sleep(time.Minute) // simulated time
 		for _, name := range names {

@@ -38,10 +38,17 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 
 // evacuationWait describes what a replica on an evacuating or deleted node is waiting for.
 func evacuationWait(n *model.Node) workflow.Wait {
-	const reason, fix = ", and either no target was found or the replica is in use", "Add a node or storage; the migration is retried automatically."
-	wait := workflow.Wait{Node: n.Name, Missing: "to be moved off node '" + n.Name + "'", Reason: "the node is being deleted" + reason, Correction: fix}
+	const reason, fix = ", and either no target was found or the replica is in use",
+		"Add a node or storage; the migration is retried automatically."
+	wait := workflow.Wait{
+		Node:       n.Name,
+		Missing:    "to be moved off node '" + n.Name + "'",
+		Reason:     "the node is being deleted" + reason,
+		Correction: fix,
+	}
 	if n.Deleting == nil {
-		wait.Reason, wait.Correction = "the node is being evacuated"+reason, fix+" 'node restore "+n.Name+"' cancels the evacuation."
+		wait.Reason, wait.Correction = "the node is being evacuated"+reason, fix+" 'node restore "+n.Name+
+			"' cancels the evacuation."
 	}
 	return wait
 }
@@ -53,12 +60,23 @@ func migrationWait(w *model.World, r *model.Resource, from string) workflow.Wait
 	switch {
 	case !ok || !replica.IsUpToDate(w, r):
 	case replica.IsInUse(w, source):
-		return workflow.Wait{Missing: sourceRemains, Reason: "it is in use", Correction: "Use the resource on another node."}
+		return workflow.Wait{
+			Missing:    sourceRemains,
+			Reason:     "it is in use",
+			Correction: "Use the resource on another node.",
+		}
 	case replica.OtherUpToDate(w, r.Definition, from) == nil:
-		return workflow.Wait{Missing: sourceRemains, Reason: "none of the replicas that it was last connected to is UpToDate, so it may have the latest data",
-			Correction: "Reconnect its node to the other nodes. 'node lost " + from + "' discards that data."}
+		return workflow.Wait{
+			Missing: sourceRemains,
+			Reason: "none of the replicas that it was last connected to is UpToDate, " +
+				"so it may have the latest data",
+			Correction: "Reconnect its node to the other nodes. 'node lost " + from + "' discards that data.",
+		}
 	}
-	return workflow.Wait{Missing: "data is being migrated here from node '" + from + "'", Reason: "the source replica is removed once this replica is UpToDate"}
+	return workflow.Wait{
+		Missing: "data is being migrated here from node '" + from + "'",
+		Reason:  "the source replica is removed once this replica is UpToDate",
+	}
 }
 
 // advance deletes the source of a migration once the target has all the data and the source is not in use.

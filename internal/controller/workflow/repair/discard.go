@@ -16,7 +16,9 @@ const snapshotPrefix = "before-heal-"
 
 // snapshotThenDiscard requests a snapshot of the victims. Each victim discards its data in favor of the
 // survivors once it has reported its part of the snapshot.
-func snapshotThenDiscard(tx *model.Tx, d *model.Definition, victims []*model.Resource, survivors []string) *model.SnapshotDefinition {
+func snapshotThenDiscard(
+	tx *model.Tx, d *model.Definition, victims []*model.Resource, survivors []string,
+) *model.SnapshotDefinition {
 	name := snapshotting.FreeName(tx.World, d.Name, snapshotPrefix+snapshotting.Timestamp(tx.Now))
 	s := snapshotting.Request(tx, d, name, victims)
 	for _, r := range victims {
@@ -73,7 +75,8 @@ func advancePendingDiscard(tx *model.Tx, r *model.Resource) {
 	if part.Created == nil || pending.Modified {
 		return
 	}
-	if st, ok := tx.ResourceStatus.Get(r.Definition, r.Node); !ok || isInUse(st) || mayBeModifiedSince(tx.World, r, part) {
+	if st, ok := tx.ResourceStatus.Get(r.Definition, r.Node); !ok || isInUse(st) ||
+		mayBeModifiedSince(tx.World, r, part) {
 		updateDRBD(tx, r, func(d *model.ReplicaDRBD) {
 			modified := *pending
 			modified.Modified = true
@@ -101,7 +104,9 @@ func isConnectedToSurvivor(w *model.World, r *model.Resource, survivors []string
 		return false
 	}
 	for _, l := range st.DRBD.Links {
-		if l.State == drbd.Connected && slices.ContainsFunc(survivors, func(n string) bool { return model.Key(n) == model.Key(l.Peer) }) {
+		if l.State == drbd.Connected && slices.ContainsFunc(survivors, func(n string) bool {
+			return model.Key(n) == model.Key(l.Peer)
+		}) {
 			return true
 		}
 	}
@@ -130,18 +135,26 @@ func PendingDiscards(w *model.World, definition string) []v1.DoctorPending {
 			continue
 		}
 		pending := r.DRBD.PendingDiscard
-		p := v1.DoctorPending{Node: r.Node, Survivors: pending.Survivors, Snapshot: pending.Snapshot, Since: pending.Requested.UnixMilli()}
+		p := v1.DoctorPending{
+			Node:      r.Node,
+			Survivors: pending.Survivors,
+			Snapshot:  pending.Snapshot,
+			Since:     pending.Requested.UnixMilli(),
+		}
 		part, has := snapshotPart(w, r)
 		switch {
 		case pending.Modified:
 			p.Phase = v1.DoctorPhaseModified
-			p.WaitingFor = "the resource was in use on " + r.Node + " after the snapshot was taken, so the snapshot does not contain those writes"
-			p.Correction = "Stop using the resource there and repeat the command, which takes a new snapshot. The old snapshot remains until you delete it."
+			p.WaitingFor = "the resource was in use on " + r.Node +
+				" after the snapshot was taken, so the snapshot does not contain those writes"
+			p.Correction = "Stop using the resource there and repeat the command, which takes a new snapshot. " +
+				"The old snapshot remains until you delete it."
 		case has:
 			s, _ := w.Snapshots.Get(definition, pending.Snapshot)
 			p.Phase = v1.DoctorPhaseSnapshot
 			p.WaitingFor, p.Correction = snapshotting.WaitReason(w, s, part)
-			howToCancel := "'holdfast snapshot delete " + definition + " " + pending.Snapshot + "' cancels the request; with --without-snapshot, the data is discarded permanently."
+			howToCancel := "'holdfast snapshot delete " + definition + " " + pending.Snapshot +
+				"' cancels the request; with --without-snapshot, the data is discarded permanently."
 			p.Correction = strings.TrimSpace(p.Correction + " " + howToCancel)
 		}
 		out = append(out, p)

@@ -68,15 +68,21 @@ func TestDoctorRejectsInvalidRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "plain",
-			LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeStorage}}}})
-		for _, call := range [][3]string{{"GET", "nosuch", "nosuch"}, {"PUT", "nosuch", "nosuch"}, {"PUT", "plain", "not replicated"}} {
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "plain",
+				LayerData: []v1.ResourceDefinitionLayer{{Type: v1.LayerTypeStorage}}}})
+		for _, call := range [][3]string{{"GET", "nosuch", "nosuch"}, {"PUT", "nosuch", "nosuch"},
+			{"PUT", "plain", "not replicated"}} {
 			path := "/v1/resource-definitions/" + call[1] + "/doctor"
-			if status, data := c.Call(call[0], path, v1.DoctorRequest{Reconnect: true}); status < http.StatusBadRequest || !strings.Contains(string(data), call[2]) {
+			if status, data := c.Call(call[0], path,
+				v1.DoctorRequest{Reconnect: true}); status < http.StatusBadRequest ||
+				!strings.Contains(string(data), call[2]) {
 				t.Errorf("%s %s returned %d: %s", call[0], path, status, data)
 			}
 		}
-		if status, data := c.Call("PUT", doctorPath, map[string]any{"survivors": "n1"}); status < http.StatusBadRequest || !strings.Contains(string(data), "survivors") {
+		if status, data := c.Call("PUT", doctorPath,
+			map[string]any{"survivors": "n1"}); status < http.StatusBadRequest ||
+			!strings.Contains(string(data), "survivors") {
 			t.Errorf("a request with an unknown field returned %d: %s", status, data)
 		}
 	})
@@ -89,7 +95,8 @@ func disconnect(t *testing.T, c *clustertest.Cluster, node, peer string) {
 	if !ok {
 		t.Fatalf("no replica on %s", peer)
 	}
-	res, err := c.Node(node).Machine.Run(t.Context(), hostio.Command("drbdsetup", "disconnect", "data", strconv.Itoa(r.DRBD.NodeID)))
+	res, err := c.Node(node).
+		Machine.Run(t.Context(), hostio.Command("drbdsetup", "disconnect", "data", strconv.Itoa(r.DRBD.NodeID)))
 	if err != nil || res.ExitCode != 0 {
 		t.Fatalf("disconnect: %v, %s", err, res.Stderr)
 	}
@@ -113,7 +120,10 @@ func TestSplitBrain(t *testing.T) {
 		if list := cluster.Get[[]v1.Diagnosis](c, "/v1/doctor"); len(list) != 1 || list[0].Healthy {
 			t.Errorf("diagnoses = %+v", list)
 		}
-		for _, in := range []v1.DoctorRequest{{}, {Reconnect: true}, {Survivor: "n3"}, {Survivor: "n3", WithoutSnapshot: true}, {Survivor: "n2", Reconnect: true}} {
+		for _, in := range []v1.DoctorRequest{{}, {Reconnect: true}, {Survivor: "n3"}, {
+			Survivor:        "n3",
+			WithoutSnapshot: true,
+		}, {Survivor: "n2", Reconnect: true}} {
 			if status, data := c.Call("PUT", doctorPath, in); status < http.StatusBadRequest {
 				t.Errorf("%+v was accepted: %s", in, data)
 			}
@@ -152,7 +162,8 @@ func TestRepairRequestsExpire(t *testing.T) {
 			t.Fatal(err)
 		}
 		req := v1.DoctorRequest{Survivor: "n2", WithoutSnapshot: true}
-		if status, data := c.Call("PUT", doctorPath, req); status < http.StatusBadRequest || !strings.Contains(string(data), "in use") {
+		if status, data := c.Call("PUT", doctorPath, req); status < http.StatusBadRequest ||
+			!strings.Contains(string(data), "in use") {
 			t.Errorf("the request returned %d: %s", status, data)
 		}
 		if err := c.Node("n1").Machine.Release(clustertest.DRBDDevice); err != nil {
@@ -299,7 +310,8 @@ func TestLastReplicaOutdated(t *testing.T) {
 		defer c.Close()
 		c.CreateGroupOne("n1")
 		c.Spawn("one", "data")
-		c.Must("POST", "/v1/resource-definitions/data/resources/n2", v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}})
+		c.Must("POST", "/v1/resource-definitions/data/resources/n2",
+			v1.ResourceCreate{Resource: &v1.Resource{Flags: []string{"DRBD_DISKLESS"}}})
 		c.WriteData("n1", "remaining data")
 		c.Network.Cut("n1", "n2")
 		res, err := c.Node("n1").Machine.Run(t.Context(), hostio.Command("drbdsetup", "outdate", "1000"))
@@ -324,7 +336,8 @@ func TestDisklessClientWithStaleGeneration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.WithDisklessReplica(t, "n3")
 		defer c.Close()
-		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
+		c.Must("PUT", "/v1/resource-definitions/data",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Resource/quorum": "off"}})
 		c.WriteData("n3", "old")
 		c.Network.Isolate("n3")
 		c.Network.Cut("n1", "n2")

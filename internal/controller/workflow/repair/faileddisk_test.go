@@ -50,7 +50,8 @@ func TestOnlyUpToDateReplicaOnFailedDisk(t *testing.T) {
 			}
 		}
 
-		c.Must("PUT", "/v1/resource-definitions/data/resources/n1", v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
+		c.Must("PUT", "/v1/resource-definitions/data/resources/n1",
+			v1.ResourceModify{DeleteProps: []string{"DrbdOptions/SkipDisk"}})
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 		for _, n := range []string{"n1", "n2", "n3"} {
 			if got := c.Node(n).Machine.Mark(clustertest.DRBDDevice, simhost.MarkData); got != "new" {

@@ -48,21 +48,35 @@ func knownFindings(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	}
 	for r := range w.Resources.Under(d.Name) {
 		if r.Diskless == model.Diskful && !model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !w.Online(r.Node) {
-			out = append(out, v1.DoctorFinding{Kind: v1.DoctorUnreachable, Nodes: []string{r.Node},
-				Message: fmt.Sprintf("Node '%s' is offline, and its data is not replicated to any other node: %s.", r.Node, describe.OfflineReason(w, r.Node))})
+			out = append(out, v1.DoctorFinding{
+				Kind:  v1.DoctorUnreachable,
+				Nodes: []string{r.Node},
+				Message: fmt.Sprintf("Node '%s' is offline, and its data is not replicated to any other node: %s.",
+					r.Node, describe.OfflineReason(w, r.Node)),
+			})
 		}
 		st, ok := w.ResourceStatus.Get(d.Name, r.Node)
 		stalled := ok && st.DRBD != nil && st.DRBD.Stalled
 		if stalled && w.Online(r.Node) {
-			out = append(out, v1.DoctorFinding{Kind: v1.DoctorResync, Nodes: []string{r.Node},
-				Message: "A DRBD handshake or resync is stalled on " + r.Node + ". The satellite reconnects automatically, " +
-					"unless the resource is in use there and has only one UpToDate peer; in that case, move or stop the application first. " +
-					"If the problem persists, run 'drbdadm disconnect --force " + d.Name + "' and 'drbdadm connect " + d.Name +
-					"' on the node whose disk is not UpToDate, while the resource is not in use there."})
+			out = append(out, v1.DoctorFinding{
+				Kind:  v1.DoctorResync,
+				Nodes: []string{r.Node},
+				Message: "A DRBD handshake or resync is stalled on " + r.Node +
+					". The satellite reconnects automatically, " +
+					"unless the resource is in use there and has only one UpToDate peer; in that case, " +
+					"move or stop the application first. " +
+					"If the problem persists, run 'drbdadm disconnect --force " + d.Name +
+					"' and 'drbdadm connect " + d.Name +
+					"' on the node whose disk is not UpToDate, while the resource is not in use there.",
+			})
 		}
 		if problem := reportedFailure(w, r); problem != nil {
-			out = append(out, v1.DoctorFinding{Kind: v1.DoctorError, Nodes: []string{r.Node},
-				Message: fmt.Sprintf("Node '%s' cannot apply its configuration: %s %s %s", r.Node, problem.Message, problem.Cause, problem.Correction)})
+			out = append(out, v1.DoctorFinding{
+				Kind:  v1.DoctorError,
+				Nodes: []string{r.Node},
+				Message: fmt.Sprintf("Node '%s' cannot apply its configuration: %s %s %s",
+					r.Node, problem.Message, problem.Cause, problem.Correction),
+			})
 		}
 	}
 	return slices.Concat(out, poolProblems(w, d), detachedDisks(w, d))

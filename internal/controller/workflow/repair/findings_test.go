@@ -36,7 +36,9 @@ func TestLossOfLastReplicaIsReported(t *testing.T) {
 		c.Node("n1").Stop()
 		time.Sleep(time.Minute) // simulated time
 		got := c.Must("DELETE", "/v1/nodes/n1/lost", nil)
-		if !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'data'") }) {
+		if !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool {
+			return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'data'")
+		}) {
 			t.Errorf("the response does not name the resource that lost its last replica: %+v", got)
 		}
 		if _, ok := findingOfKind(c, v1.DoctorNoReplica); !ok {
@@ -56,7 +58,8 @@ func TestSatelliteErrorIsFinding(t *testing.T) {
 			t.Fatalf("unexpected finding before the fault: %+v", f)
 		}
 		c.Node("n1").Machine.SetFaults(clustertest.FailCommands("drbdadm"))
-		c.Call("PUT", "/v1/resource-definitions/data?wait=1s", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Net/max-buffers": "8000"}})
+		c.Call("PUT", "/v1/resource-definitions/data?wait=1s",
+			v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/Net/max-buffers": "8000"}})
 		time.Sleep(time.Minute) // simulated time
 		if f, ok := findingOfKind(c, v1.DoctorError); !ok || !slices.Equal(f.Nodes, []string{"n1"}) {
 			t.Errorf("diagnoses = %+v", cluster.Get[[]v1.Diagnosis](c, "/v1/doctor"))

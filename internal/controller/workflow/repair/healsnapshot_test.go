@@ -69,7 +69,8 @@ func (k *storagePair) snapshots() []v1.Snapshot {
 func (k *storagePair) snapshotData(name string) string {
 	m := k.Node(k.loser).Machine
 	for _, got := range []string{m.FileMark("/pool/in/data_00000_"+name+".img", simhost.MarkData),
-		k.lvm[k.loser].VolumeMark("vg", "data_00000_"+name, simhost.MarkData), k.zfs[k.loser].SnapshotMark("tank/data_00000@"+name, simhost.MarkData)} {
+		k.lvm[k.loser].VolumeMark("vg", "data_00000_"+name, simhost.MarkData),
+		k.zfs[k.loser].SnapshotMark("tank/data_00000@"+name, simhost.MarkData)} {
 		if got != "" {
 			return got
 		}
@@ -84,13 +85,15 @@ func (k *storagePair) data(node string) string {
 // TestLoserIsSnapshotted checks, for each kind of storage, that the loser's data is saved in a snapshot
 // before DRBD discards it. The snapshot is listed, blocks the deletion of the definition, and can be deleted.
 func TestLoserIsSnapshotted(t *testing.T) {
-	for _, kind := range []v1.ProviderKind{v1.ProviderKindFileThin, v1.ProviderKindLvmThin, v1.ProviderKindZfs, v1.ProviderKindZfsThin} {
+	for _, kind := range []v1.ProviderKind{v1.ProviderKindFileThin, v1.ProviderKindLvmThin, v1.ProviderKindZfs,
+		v1.ProviderKindZfsThin} {
 		t.Run(string(kind), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k := splitBrainPair(t, kind)
 				defer k.Close()
 				_, plan := k.Call("PUT", doctorPath+"?dry_run=true", v1.DoctorRequest{Survivor: k.winner})
-				if !strings.Contains(string(plan), "before-heal-") || strings.Contains(string(plan), "--discard-my-data") || len(k.snapshots()) > 0 {
+				if !strings.Contains(string(plan), "before-heal-") ||
+					strings.Contains(string(plan), "--discard-my-data") || len(k.snapshots()) > 0 {
 					t.Errorf("dry run returned %s, with snapshots %+v", plan, k.snapshots())
 				}
 				k.Node(k.loser).Machine.ForgetCommands()
@@ -99,7 +102,8 @@ func TestLoserIsSnapshotted(t *testing.T) {
 				k.ExpectReads("kept", "n1", "n2")
 				list := k.snapshots()
 				onLoserOnly := len(list) == 1 && slices.Equal(list[0].Nodes, []string{k.loser})
-				if !onLoserOnly || !slices.Contains(list[0].Flags, "SUCCESSFUL") || list[0].Snapshots[0].CreateTimestamp == 0 {
+				if !onLoserOnly || !slices.Contains(list[0].Flags, "SUCCESSFUL") ||
+					list[0].Snapshots[0].CreateTimestamp == 0 {
 					t.Fatalf("snapshots %+v", list)
 				}
 				name := list[0].Name
@@ -119,12 +123,17 @@ func TestLoserIsSnapshotted(t *testing.T) {
 					}
 				}
 				if snapshotAt == 0 || discardAt < snapshotAt {
-					t.Errorf("the snapshot was change %d and the discard change %d, want the snapshot first", snapshotAt, discardAt)
+					t.Errorf("the snapshot was change %d and the discard change %d, want the snapshot first",
+						snapshotAt, discardAt)
 				}
 				k.ExpectRejected("DELETE", "/v1/resource-definitions/data", nil, "has snapshots")
 				if kind == v1.ProviderKindZfs {
-					k.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"StorDriver/Zfs/DeleteStrategy": "Delete"}})
-					k.ExpectRejected("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil, "depends on the volume", "snapshot delete", "StorDriver/Zfs/DeleteStrategy")
+					k.Must("PUT", "/v1/resource-definitions/data",
+						v1.ResourceDefinitionModify{
+							OverrideProps: map[string]string{"StorDriver/Zfs/DeleteStrategy": "Delete"},
+						})
+					k.ExpectRejected("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil,
+						"depends on the volume", "snapshot delete", "StorDriver/Zfs/DeleteStrategy")
 				}
 				k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
 				if got := k.snapshotData(name); got != "" || len(k.snapshots()) > 0 {
@@ -161,10 +170,12 @@ func TestHealWithoutSnapshotSupport(t *testing.T) {
 				k := splitBrainPair(t, c.kind, c.prepare)
 				defer k.Close()
 				d := k.Diagnosis("data")
-				if len(d.Choices) != 2 || len(d.Choices[0].NoSnapshot) != 1 || !strings.Contains(d.Choices[0].Command, "--without-snapshot") {
+				if len(d.Choices) != 2 || len(d.Choices[0].NoSnapshot) != 1 ||
+					!strings.Contains(d.Choices[0].Command, "--without-snapshot") {
 					t.Errorf("choices %+v", d.Choices)
 				}
-				if status, resp := k.chooseSurvivor(); status < http.StatusBadRequest || !strings.Contains(resp, c.wantErr) || !strings.Contains(resp, "--without-snapshot") {
+				if status, resp := k.chooseSurvivor(); status < http.StatusBadRequest ||
+					!strings.Contains(resp, c.wantErr) || !strings.Contains(resp, "--without-snapshot") {
 					t.Errorf("the request returned %d: %s", status, resp)
 				}
 				time.Sleep(time.Minute)
@@ -187,7 +198,8 @@ func TestHealWaitsForSnapshot(t *testing.T) {
 		defer k.Close()
 		k.lvm[k.loser].SetHealth("vg", "thin", "out_of_data")
 		_, resp := k.chooseSurvivor()
-		hasCause := strings.Contains(resp, "out of") || strings.Contains(resp, "full") || strings.Contains(resp, "threshold")
+		hasCause := strings.Contains(resp, "out of") || strings.Contains(resp, "full") ||
+			strings.Contains(resp, "threshold")
 		if !strings.Contains(resp, "before-heal-") || !hasCause {
 			t.Errorf("the response does not state the cause: %s", resp)
 		}
@@ -204,7 +216,7 @@ func TestHealWaitsForSnapshot(t *testing.T) {
 		}
 		found := false
 		for _, e := range cluster.Get[[]v1.Explanation](k, "/v1/explain/resources/data") {
-			found = found || strings.Contains(e.Missing, "before-heal-") && e.Reason != ""
+			found = found || (strings.Contains(e.Missing, "before-heal-") && e.Reason != "")
 		}
 		if !found {
 			t.Error("the explanation does not say what the repair is waiting for")
@@ -257,7 +269,8 @@ func TestHealStopsIfLoserIsModified(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Minute)
-		if d := k.Diagnosis("data"); len(d.Pending) != 1 || d.Pending[0].Phase != v1.DoctorPhaseModified || k.data(k.loser) != "discarded" {
+		if d := k.Diagnosis("data"); len(d.Pending) != 1 || d.Pending[0].Phase != v1.DoctorPhaseModified ||
+			k.data(k.loser) != "discarded" {
 			t.Fatalf("pending %+v, %s has %q", d.Pending, k.loser, k.data(k.loser))
 		}
 		k.WriteData(k.loser, "discarded, later")
@@ -292,7 +305,8 @@ func TestHealRequiresSnapshotCapableSatellite(t *testing.T) {
 		k.chooseSurvivor()
 		time.Sleep(20 * time.Minute)
 		d := k.Diagnosis("data")
-		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].Correction, "upgrade") || k.data(k.loser) != "discarded" {
+		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].Correction, "upgrade") ||
+			k.data(k.loser) != "discarded" {
 			t.Errorf("pending %+v, %s has %q", d.Pending, k.loser, k.data(k.loser))
 		}
 	})
@@ -348,7 +362,8 @@ func TestZFSVolumeRenamedForSnapshot(t *testing.T) {
 		snapshotData := func() string { return k.zfs[k.loser].SnapshotMark(renamed+"@"+name, simhost.MarkData) }
 		time.Sleep(time.Minute) // until DRBD has reconnected
 		k.Must("DELETE", "/v1/resource-definitions/data/resources/"+k.loser, nil)
-		k.Must("POST", "/v1/resource-definitions/data/resources", []v1.ResourceCreate{clustertest.OnPool(k.loser, k.pool)})
+		k.Must("POST", "/v1/resource-definitions/data/resources",
+			[]v1.ResourceCreate{clustertest.OnPool(k.loser, k.pool)})
 		k.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		k.Node(k.loser).Stop()
 		k.Node(k.loser).Start(k.Logger())
@@ -361,7 +376,8 @@ func TestZFSVolumeRenamedForSnapshot(t *testing.T) {
 		}
 		k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
 		time.Sleep(time.Minute)
-		left, err := k.Node(k.loser).Machine.Run(t.Context(), hostio.Command("zfs", "list", "-H", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
+		left, err := k.Node(k.loser).Machine.Run(t.Context(),
+			hostio.Command("zfs", "list", "-H", "-d", "2", "-t", "volume,snapshot", "-o", "name", "tank"))
 		if err != nil || string(left.Stdout) != "tank/data_00000\n" || len(k.snapshots()) > 0 {
 			t.Errorf("leftover datasets: %s, %v; snapshots %+v", left.Stdout, err, k.snapshots())
 		}
@@ -389,7 +405,8 @@ func TestForeignSnapshotsDoNotBlockDeletion(t *testing.T) {
 			t.Fatal("the definition was not deleted")
 		}
 		renamed, _, _ := strings.Cut(list(), "\n")
-		if !strings.HasPrefix(renamed, "tank/_deleted_data_00000_") || list() != renamed+"\n"+renamed+"@autosnap_daily\n" {
+		if !strings.HasPrefix(renamed, "tank/_deleted_data_00000_") ||
+			list() != renamed+"\n"+renamed+"@autosnap_daily\n" {
 			t.Fatalf("n1 has %s", list())
 		}
 		k.Node("n1").Stop()
@@ -454,12 +471,14 @@ func TestHealWithoutReflinkSupport(t *testing.T) {
 			}
 		})
 		defer k.Close()
-		if status, resp := k.chooseSurvivor(); status < http.StatusBadRequest || !strings.Contains(resp, "share blocks") {
+		if status, resp := k.chooseSurvivor(); status < http.StatusBadRequest ||
+			!strings.Contains(resp, "share blocks") {
 			t.Errorf("the request returned %d: %s", status, resp)
 		}
 		time.Sleep(20 * time.Minute)
 		d := k.Diagnosis("data")
-		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].WaitingFor, "share blocks") || !strings.Contains(d.Pending[0].Correction, "--without-snapshot") {
+		if len(d.Pending) != 1 || !strings.Contains(d.Pending[0].WaitingFor, "share blocks") ||
+			!strings.Contains(d.Pending[0].Correction, "--without-snapshot") {
 			t.Errorf("pending %+v", d.Pending)
 		}
 		name := k.snapshots()[0].Name
@@ -467,7 +486,8 @@ func TestHealWithoutReflinkSupport(t *testing.T) {
 		awaitHealth(t, k.Cluster)
 		k.ExpectReads("kept", "n1", "n2")
 		time.Sleep(20 * time.Minute)
-		if _, left := k.Node(k.loser).Machine.File("/pool/in/data_00000_" + name + ".img"); left || len(k.snapshots()) > 0 {
+		if _, left := k.Node(k.loser).Machine.File("/pool/in/data_00000_" + name + ".img"); left ||
+			len(k.snapshots()) > 0 {
 			t.Errorf("leftovers: file %v, snapshots %+v", left, k.snapshots())
 		}
 	})
@@ -476,7 +496,9 @@ func TestHealWithoutReflinkSupport(t *testing.T) {
 // TestHealSnapshotIncludesMetadata checks that external DRBD metadata is saved in the snapshot too.
 func TestHealSnapshotIncludesMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := splitBrainPair(t, v1.ProviderKindLvmThin, func(k *storagePair) { k.props = map[string]string{"StorPoolNameDrbdMeta": "store"} })
+		k := splitBrainPair(t, v1.ProviderKindLvmThin, func(k *storagePair) {
+			k.props = map[string]string{"StorPoolNameDrbdMeta": "store"}
+		})
 		defer k.Close()
 		k.Must("PUT", doctorPath, v1.DoctorRequest{Survivor: k.winner})
 		awaitHealth(t, k.Cluster)
@@ -487,7 +509,8 @@ func TestHealSnapshotIncludesMetadata(t *testing.T) {
 				commands = append(commands, line)
 			}
 		}
-		if len(commands) != 2 || !strings.Contains(commands[0], "vg/data_00000") || !strings.Contains(commands[1], "data.meta_00000_"+name) {
+		if len(commands) != 2 || !strings.Contains(commands[0], "vg/data_00000") ||
+			!strings.Contains(commands[1], "data.meta_00000_"+name) {
 			t.Errorf("snapshot commands = %q", commands)
 		}
 		k.Must("DELETE", "/v1/resource-definitions/data/snapshots/"+name, nil)
@@ -504,7 +527,10 @@ func TestEveryLoserIsSnapshotted(t *testing.T) {
 		c.Spawn("three", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		pairs := [][2]string{{"n1", "n2"}, {"n1", "n3"}, {"n2", "n3"}}
-		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{"DrbdOptions/auto-quorum": "disabled", "DrbdOptions/Resource/quorum": "off"}})
+		c.Must("PUT", "/v1/resource-definitions/data", v1.ResourceDefinitionModify{OverrideProps: map[string]string{
+			"DrbdOptions/auto-quorum":     "disabled",
+			"DrbdOptions/Resource/quorum": "off",
+		}})
 		for _, p := range pairs {
 			c.Network.Cut(p[0], p[1])
 		}
@@ -533,7 +559,8 @@ func TestEveryLoserIsSnapshotted(t *testing.T) {
 			t.Fatalf("snapshots %+v", list)
 		}
 		for _, n := range []string{"n1", "n3"} {
-			if got := c.Node(n).Machine.FileMark("/pool/data_00000_"+list[0].Name+".img", simhost.MarkData); got != "from "+n || data(n) != "from n2" {
+			if got := c.Node(n).Machine.FileMark("/pool/data_00000_"+list[0].Name+".img",
+				simhost.MarkData); got != "from "+n || data(n) != "from n2" {
 				t.Errorf("%s has %q, its snapshot %q", n, data(n), got)
 			}
 		}

@@ -24,8 +24,10 @@ func outOfSync(w *model.World, d *model.Definition) []v1.DoctorFinding {
 			f.Message = volume + " has blocks that are marked out of sync. Holdfast is comparing the replicas " +
 				"and clears the marks if the data is equal."
 		case link.MarksDiffer:
-			f.Message, f.Advice = volume+" has different data according to an online verification. DRBD cannot determine "+
-				"which replica is correct: check both nodes for disk errors, or verify both against a third replica.", choices
+			f.Message, f.Advice = volume+" has different data according to an online verification. "+
+				"DRBD cannot determine "+
+				"which replica is correct: check both nodes for disk errors, or verify both against a third replica.",
+				choices
 		case link.MarksUnresolved:
 			f.Message = volume + " has blocks that are marked out of sync, and Holdfast could not verify or clear them."
 			f.Advice = append([]v1.DoctorAdvice{{

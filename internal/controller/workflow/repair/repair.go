@@ -74,7 +74,11 @@ func Diagnose(w *model.World, d *model.Definition, inspections map[string]Inspec
 		diskless := r.Diskless != model.Diskful || r.Toggle != model.ToggleNone
 		switch {
 		case !inspected:
-			f.Nodes = append(f.Nodes, doctor.NodeFacts{Node: r.Node, Diskless: diskless, UnreachableReason: "it was not inspected"})
+			f.Nodes = append(f.Nodes, doctor.NodeFacts{
+				Node:              r.Node,
+				Diskless:          diskless,
+				UnreachableReason: "it was not inspected",
+			})
 			continue
 		case t.Failure != "":
 			f.Nodes = append(f.Nodes, doctor.NodeFacts{Node: r.Node, Diskless: diskless, UnreachableReason: t.Failure})
@@ -130,7 +134,7 @@ func addAttempts(r *model.Resource, n doctor.NodeFacts) {
 // isAutoHealEnabled reports whether Holdfast may take safe actions automatically.
 func isAutoHealEnabled(w *model.World, d *model.Definition) bool {
 	v, ok := w.Prop(d, KeyAutoHeal)
-	return !ok || !strings.EqualFold(v, "false") && !strings.EqualFold(v, "no")
+	return !ok || (!strings.EqualFold(v, "false") && !strings.EqualFold(v, "no"))
 }
 
 // AutoHealCandidates returns the definitions with auto-heal enabled in which a node reports a StandAlone
@@ -167,7 +171,8 @@ func hasDisklessMismatch(st *model.ResourceStatus) bool {
 		for _, l := range st.DRBD.Links {
 			for _, lv := range l.Volumes {
 				if l.State == drbd.Connected && lv.Number == v.Number {
-					connected, upToDate = connected || lv.Disk != drbd.DiskDiskless, upToDate || lv.Disk == drbd.DiskUpToDate
+					connected, upToDate = connected || lv.Disk != drbd.DiskDiskless, upToDate ||
+						lv.Disk == drbd.DiskUpToDate
 				}
 			}
 		}
@@ -259,9 +264,12 @@ func clearCompletedRequests(tx *model.Tx, r *model.Resource, st *model.ResourceS
 	reconnect := without(r.DRBD.Reconnect, func(peer string) bool { return isReconnected(peer) || isGone(peer) })
 	discard := without(r.DRBD.Discard, func(peer string) bool { return isReconnected(peer) || isGone(peer) })
 	pending := without(r.DRBD.Discard, func(peer string) bool { return isReconnected(peer) || !isGone(peer) })
-	retract := without(append(slices.Clone(r.DRBD.RetractDiscard), pending...), func(peer string) bool { return isReconnected(peer) || state(peer) == "" })
+	retract := without(append(slices.Clone(r.DRBD.RetractDiscard), pending...), func(peer string) bool {
+		return isReconnected(peer) || state(peer) == ""
+	})
 	done := r.DRBD.MarkUpToDate && isMarkedUpToDate(r, st)
-	unchanged := len(reconnect) == len(r.DRBD.Reconnect) && len(discard) == len(r.DRBD.Discard) && len(retract) == len(r.DRBD.RetractDiscard)
+	unchanged := len(reconnect) == len(r.DRBD.Reconnect) && len(discard) == len(r.DRBD.Discard) &&
+		len(retract) == len(r.DRBD.RetractDiscard)
 	if !done && unchanged {
 		return
 	}

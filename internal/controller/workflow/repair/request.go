@@ -24,30 +24,45 @@ func Apply(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis, in v1.Doct
 	}
 	return nil, apierror.New(v1.FailInvalidRequest, "No repair method was selected.").
 		Because("neither field 'survivor' nor field 'reconnect' is set").
-		Fix("Set 'reconnect' to reconnect nodes whose data has not diverged, or set 'survivor' to the node whose data should be kept.")
+		Fix("Set 'reconnect' to reconnect nodes whose data has not diverged, " +
+			"or set 'survivor' to the node whose data should be kept.")
 }
 
 func reconnect(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis) ([]v1.ApiCallRc, error) {
 	if n := Heal(tx, d, diagnosis); n > 0 {
-		return []v1.ApiCallRc{{RetCode: v1.Modified, Message: fmt.Sprintf("The safe repair actions for %s were started.", resourceName(d.Name)),
-			Details: strings.Join(describeActions(diagnosis), ", "), ObjRefs: refs(d)}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.Modified,
+			Message: fmt.Sprintf("The safe repair actions for %s were started.", resourceName(d.Name)),
+			Details: strings.Join(describeActions(diagnosis), ", "),
+			ObjRefs: refs(d),
+		}}, nil
 	}
 	if len(diagnosis.Choices) > 0 {
-		return nil, apierror.New(v1.FailInvalidResourceState, "The nodes of %s cannot be reconnected without discarding data.", resourceName(d.Name)).
-			Because("%s", describeFindings(diagnosis)).Fix("Choose the node whose data should be kept: %s", choiceCommands(diagnosis)).Ref("RscDfn", d.Name)
+		return nil, apierror.New(v1.FailInvalidResourceState,
+			"The nodes of %s cannot be reconnected without discarding data.", resourceName(d.Name)).
+			Because("%s", describeFindings(diagnosis)).Fix("Choose the node whose data should be kept: %s",
+			choiceCommands(diagnosis)).Ref("RscDfn", d.Name)
 	}
 	if slices.ContainsFunc(diagnosis.Findings, func(f v1.DoctorFinding) bool {
 		return f.Kind == v1.DoctorStandAlone || f.Kind == v1.DoctorUnrelated || f.Kind == v1.DoctorPossibleSplitBrain
 	}) {
-		return nil, apierror.New(v1.FailInvalidResourceState, "The nodes of %s cannot be reconnected at this time.", resourceName(d.Name)).
-			Because("%s", describeFindings(diagnosis)).Fix("Resolve these problems and repeat the command.").Ref("RscDfn", d.Name)
+		return nil, apierror.New(v1.FailInvalidResourceState, "The nodes of %s cannot be reconnected at this time.",
+			resourceName(d.Name)).
+			Because("%s", describeFindings(diagnosis)).
+			Fix("Resolve these problems and repeat the command.").Ref("RscDfn", d.Name)
 	}
-	return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: fmt.Sprintf("No connection of %s is StandAlone; nothing was done.", resourceName(d.Name)), ObjRefs: refs(d)}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.WarnNotFound,
+		Message: fmt.Sprintf("No connection of %s is StandAlone; nothing was done.", resourceName(d.Name)),
+		ObjRefs: refs(d),
+	}}, nil
 }
 
 // WithoutIneffective removes from a diagnosis the actions that have been tried without success.
 func WithoutIneffective(diagnosis v1.Diagnosis) v1.Diagnosis {
-	diagnosis.SafeActions = slices.DeleteFunc(slices.Clone(diagnosis.SafeActions), func(a v1.DoctorAction) bool { return a.Ineffective })
+	diagnosis.SafeActions = slices.DeleteFunc(slices.Clone(diagnosis.SafeActions), func(a v1.DoctorAction) bool {
+		return a.Ineffective
+	})
 	return diagnosis
 }
 
@@ -92,9 +107,13 @@ func countAttempt(tx *model.Tx, definition string, a v1.DoctorAction) {
 	})
 }
 
-func resolveSplitBrain(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis, in v1.DoctorRequest) ([]v1.ApiCallRc, error) {
+func resolveSplitBrain(
+	tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis, in v1.DoctorRequest,
+) ([]v1.ApiCallRc, error) {
 	i := slices.IndexFunc(diagnosis.Choices, func(c v1.DoctorChoice) bool {
-		return slices.ContainsFunc(append([]string{c.Survivor}, c.SameData...), func(n string) bool { return model.Key(n) == model.Key(in.Survivor) })
+		return slices.ContainsFunc(append([]string{c.Survivor}, c.SameData...), func(n string) bool {
+			return model.Key(n) == model.Key(in.Survivor)
+		})
 	})
 	if i < 0 {
 		return nil, invalidSurvivorError(d, diagnosis, in.Survivor)
@@ -104,30 +123,42 @@ func resolveSplitBrain(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis
 		return markLastReplica(tx, d, diagnosis, c)
 	}
 	if len(c.InUse) > 0 {
-		return nil, apierror.New(v1.FailInUse, "%s cannot discard its data on %s.", capitalize(resourceName(d.Name)), strings.Join(c.InUse, " and ")).
-			Because("it is in use there").Fix("Unmount it or stop the application that uses it on %s.", strings.Join(c.InUse, " and ")).
+		return nil, apierror.New(v1.FailInUse, "%s cannot discard its data on %s.",
+			capitalize(resourceName(d.Name)), strings.Join(c.InUse, " and ")).
+			Because("it is in use there").Fix("Unmount it or stop the application that uses it on %s.",
+			strings.Join(c.InUse, " and ")).
 			Ref("RscDfn", d.Name).Ref("Node", c.InUse[0])
 	}
 	if !in.WithoutSnapshot && len(c.NoSnapshot) > 0 {
-		return nil, apierror.New(v1.FailSnapshotsNotSupported, "Nothing was done, because the data that %s would discard cannot be saved in a snapshot.", strings.Join(c.Victims, " and ")).
+		return nil, apierror.New(v1.FailSnapshotsNotSupported,
+			"Nothing was done, because the data that %s would discard cannot be saved in a snapshot.",
+			strings.Join(c.Victims, " and ")).
 			Because("%s Field 'without_snapshot' is not set", strings.Join(c.NoSnapshot, " ")).
-			Fix("Copy any data that you need from there, then repeat the command with --without-snapshot. %s", c.Loss).Ref("RscDfn", d.Name)
+			Fix("Copy any data that you need from there, then repeat the command with --without-snapshot. %s",
+				c.Loss).Ref("RscDfn", d.Name)
 	}
 	if len(replicasOn(tx, d.Name, c.Victims)) != len(c.Victims) {
 		return nil, invalidSurvivorError(d, diagnosis, in.Survivor)
 	}
 	cancelPendingDiscards(tx, d.Name)
 	survivors := append([]string{c.Survivor}, c.SameData...)
-	out := v1.ApiCallRc{RetCode: v1.Modified, Details: c.Loss, ObjRefs: refs(d),
-		Message: fmt.Sprintf("The data of %s on %s is kept; %s will resync from it.", resourceName(d.Name), c.Survivor, strings.Join(c.Victims, " and "))}
+	out := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Details: c.Loss,
+		ObjRefs: refs(d),
+		Message: fmt.Sprintf("The data of %s on %s is kept; %s will resync from it.",
+			resourceName(d.Name), c.Survivor, strings.Join(c.Victims, " and ")),
+	}
 	if in.WithoutSnapshot {
 		requestDiscard(tx, d.Name, c.Victims, survivors)
 	} else {
 		s := snapshotThenDiscard(tx, d, replicasOn(tx, d.Name, c.Victims), survivors)
-		out.Message = fmt.Sprintf("The data of %s on %s is kept; %s will resync from it once its own data has been saved in snapshot '%s'.",
+		out.Message = fmt.Sprintf("The data of %s on %s is kept; %s will resync from it once its own data has been "+
+			"saved in snapshot '%s'.",
 			resourceName(d.Name), c.Survivor, strings.Join(c.Victims, " and "), s.Name)
 		out.ObjRefs["Snapshot"] = s.Name
-		out.Details += fmt.Sprintf(" The request is pending until the snapshot has been taken; 'holdfast doctor %s' shows what it is waiting for.", d.Name)
+		out.Details += fmt.Sprintf(" The request is pending until the snapshot has been taken; "+
+			"'holdfast doctor %s' shows what it is waiting for.", d.Name)
 	}
 	// Also take the safe actions for the other nodes.
 	Heal(tx, d, diagnosis)
@@ -135,15 +166,22 @@ func resolveSplitBrain(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis
 }
 
 // markLastReplica requests that the last diskful replica be marked UpToDate.
-func markLastReplica(tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis, c v1.DoctorChoice) ([]v1.ApiCallRc, error) {
+func markLastReplica(
+	tx *model.Tx, d *model.Definition, diagnosis v1.Diagnosis, c v1.DoctorChoice,
+) ([]v1.ApiCallRc, error) {
 	cancelPendingDiscards(tx, d.Name)
 	rs := replicasOn(tx, d.Name, []string{c.Survivor})
 	if len(rs) == 0 {
 		return nil, invalidSurvivorError(d, diagnosis, c.Survivor)
 	}
 	requestMarkUpToDate(tx, rs[0])
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Details: c.Loss, ObjRefs: refs(d),
-		Message: fmt.Sprintf("The last diskful replica of %s, on %s, is being marked UpToDate.", resourceName(d.Name), c.Survivor)}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Details: c.Loss,
+		ObjRefs: refs(d),
+		Message: fmt.Sprintf("The last diskful replica of %s, on %s, is being marked UpToDate.",
+			resourceName(d.Name), c.Survivor),
+	}}, nil
 }
 
 func requestMarkUpToDate(tx *model.Tx, r *model.Resource) {
@@ -173,7 +211,8 @@ func replicasOn(tx *model.Tx, definition string, nodes []string) []*model.Resour
 }
 
 func invalidSurvivorError(d *model.Definition, diagnosis v1.Diagnosis, node string) error {
-	f := apierror.New(v1.FailInvalidResourceState, "'%s' cannot be the survivor for %s.", node, resourceName(d.Name)).Ref("RscDfn", d.Name)
+	f := apierror.New(v1.FailInvalidResourceState, "'%s' cannot be the survivor for %s.",
+		node, resourceName(d.Name)).Ref("RscDfn", d.Name)
 	if len(diagnosis.Choices) == 0 {
 		if len(diagnosis.SafeActions) > 0 {
 			return f.Because("no data has to be discarded").Fix("Use 'holdfast doctor %s --reconnect'.", d.Name)
@@ -181,7 +220,8 @@ func invalidSurvivorError(d *model.Definition, diagnosis v1.Diagnosis, node stri
 		return f.Because("there is no split brain that discarding data would resolve. %s", describeFindings(diagnosis)).
 			Fix("See 'holdfast doctor %s'.", d.Name)
 	}
-	return f.Because("it is unreachable, has no usable data, or another node has all of its data and more").Fix("Possible choices: %s", choiceCommands(diagnosis))
+	return f.Because("it is unreachable, has no usable data, or another node has all of its data and more").
+		Fix("Possible choices: %s", choiceCommands(diagnosis))
 }
 
 // requestReconnect requests that a replica reconnect to a peer, optionally discarding its own data.
@@ -202,7 +242,8 @@ func requestReconnect(tx *model.Tx, definition, node, peer string, discard bool)
 		d.RepairRequested, d.Restart, d.MarkUpToDate = &now, false, false
 		isPeer := func(n string) bool { return model.Key(n) == model.Key(peer) }
 		if discard {
-			d.Discard, d.Reconnect, d.RetractDiscard = add(d.Discard), without(d.Reconnect, isPeer), without(d.RetractDiscard, isPeer)
+			d.Discard, d.Reconnect, d.RetractDiscard = add(d.Discard), without(d.Reconnect, isPeer),
+				without(d.RetractDiscard, isPeer)
 			return
 		}
 		if slices.ContainsFunc(d.Discard, isPeer) {

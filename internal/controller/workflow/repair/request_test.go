@@ -44,7 +44,12 @@ func TestHealCountsAttempts(t *testing.T) {
 			tx.PutDefinition(d)
 			tx.PutResource(&model.Resource{Definition: "web", Node: "n1", UUID: "n1", DRBD: &model.ReplicaDRBD{}})
 		}
-		Heal(tx, d, v1.Diagnosis{SafeActions: []v1.DoctorAction{{Kind: v1.DoctorReconnect, Node: "n1", Peer: "n2", Situation: situation}}})
+		Heal(tx, d, v1.Diagnosis{SafeActions: []v1.DoctorAction{{
+			Kind:      v1.DoctorReconnect,
+			Node:      "n1",
+			Peer:      "n2",
+			Situation: situation,
+		}}})
 		w = tx.Commit(uint64(now.Unix()))
 		r, _ := w.Resources.Get("web", "n1")
 		return r.DRBD.Attempts["n2"].Count
@@ -58,7 +63,10 @@ func TestHealCountsAttempts(t *testing.T) {
 			t.Errorf("%s later in situation %s: %d attempts, want %d", c.after, c.situation, got, c.want)
 		}
 	}
-	found := WithoutIneffective(v1.Diagnosis{SafeActions: []v1.DoctorAction{{Node: "n1", Ineffective: true}, {Node: "n2"}}})
+	found := WithoutIneffective(v1.Diagnosis{SafeActions: []v1.DoctorAction{{
+		Node:        "n1",
+		Ineffective: true,
+	}, {Node: "n2"}}})
 	if len(found.SafeActions) != 1 || found.SafeActions[0].Node != "n2" {
 		t.Errorf("remaining actions are %+v", found.SafeActions)
 	}

@@ -57,9 +57,15 @@ func detachedDisks(w *model.World, d *model.Definition) []v1.DoctorFinding {
 	if len(nodes) == 0 {
 		return nil
 	}
-	return []v1.DoctorFinding{{Kind: v1.DoctorDisk, Nodes: nodes, Advice: append(closeDeviceAdvice(w, d), attach...),
-		Message: fmt.Sprintf("Property %s is set on %s, which happens after I/O errors from a failed disk or a full pool. If no replica is UpToDate, attach all disks before you use the volume, because any of them may have the latest data.",
-			replica.KeySkipDisk, describe.NodeNames(nodes))}}
+	return []v1.DoctorFinding{{
+		Kind:   v1.DoctorDisk,
+		Nodes:  nodes,
+		Advice: append(closeDeviceAdvice(w, d), attach...),
+		Message: fmt.Sprintf("Property %s is set on %s, which happens after I/O errors from a failed disk or a full "+
+			"pool. If no replica is UpToDate, attach all disks before you use the volume, "+
+			"because any of them may have the latest data.",
+			replica.KeySkipDisk, describe.NodeNames(nodes)),
+	}}
 }
 
 // closeDeviceAdvice returns the advice to close the devices of a resource that has no UpToDate replica. DRBD
@@ -78,7 +84,10 @@ func closeDeviceAdvice(w *model.World, d *model.Definition) []v1.DoctorAdvice {
 			v1.DoctorAdvice{Node: r.Node, Command: "drbdsetup secondary " + d.Name + " --force=yes",
 				Text: "No replica is UpToDate, and DRBD does not attach a disk while the device is open. On " + r.Node +
 					", fail the pending writes; none of them was acknowledged:"},
-			v1.DoctorAdvice{Node: r.Node, Text: "Close the device on " + r.Node + ": stop the applications that use it and unmount it."})
+			v1.DoctorAdvice{
+				Node: r.Node,
+				Text: "Close the device on " + r.Node + ": stop the applications that use it and unmount it.",
+			})
 	}
 	return out
 }

@@ -53,7 +53,8 @@ func setUnrelatedGeneration(t *testing.T, c *clustertest.Cluster, node, resource
 	const device = "/dev/loop0"
 	script := [][]string{{"drbdsetup", "down", resource}}
 	for peer := range 2 {
-		script = append(script, []string{"drbdmeta", "--force", "--node-id", fmt.Sprint(peer), "1000", "v09", device, "internal", "set-gi", "1111111111111110:0:0:0:0:0"})
+		script = append(script, []string{"drbdmeta", "--force", "--node-id", fmt.Sprint(peer), "1000", "v09", device,
+			"internal", "set-gi", "1111111111111110:0:0:0:0:0"})
 	}
 	for _, argv := range script {
 		if out, err := host.Run(t.Context(), hostio.Cmd{Argv: argv}); err != nil || out.ExitCode != 0 {

@@ -25,7 +25,7 @@ func advance(tx *model.Tx, d *model.Definition) {
 		}
 	}
 	for _, r := range replica.Replicas(tx.World, d.Name) {
-		if r.DRBD == nil || r.DRBD.RepairRequested == nil && len(r.DRBD.RetractDiscard) == 0 {
+		if r.DRBD == nil || (r.DRBD.RepairRequested == nil && len(r.DRBD.RetractDiscard) == 0) {
 			continue
 		}
 		if st, ok := replica.CurrentStatus(tx.World, r); ok {
@@ -37,8 +37,13 @@ func advance(tx *model.Tx, d *model.Definition) {
 func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	var out []workflow.Wait
 	for _, p := range PendingDiscards(w, d.Name) {
-		out = append(out, workflow.Wait{Node: p.Node, Missing: "its data will be discarded in favor of " + describe.NodeNames(p.Survivors) + " once snapshot '" + p.Snapshot + "' has saved it",
-			Reason: strings.TrimSuffix(p.WaitingFor, "."), Correction: p.Correction})
+		out = append(out, workflow.Wait{
+			Node: p.Node,
+			Missing: "its data will be discarded in favor of " + describe.NodeNames(p.Survivors) +
+				" once snapshot '" + p.Snapshot + "' has saved it",
+			Reason:     strings.TrimSuffix(p.WaitingFor, "."),
+			Correction: p.Correction,
+		})
 	}
 	return out
 }

@@ -44,10 +44,12 @@ func advanceVolume(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition)
 		vd.Resize = nil
 		tx.PutVolumeDefinition(d.Name, vd)
 		return
-	case hasAnnouncedDisk(tx, d) || hasIsolatedDisks(disks), resize.Node != "" && !canStillLead(tx, disks, resize.Node, vd.Number):
+	case hasAnnouncedDisk(tx, d) || hasIsolatedDisks(disks),
+		resize.Node != "" && !canStillLead(tx, disks, resize.Node, vd.Number):
 		resize = restart(resize)
 	case !reported.settled:
-	case !reported.grown, resize.Disks != nil && !slices.Equal(resize.Disks, identities), resize.Step != link.GrowStorage && reported.grewImplicitly(resize):
+	case !reported.grown, resize.Disks != nil && !slices.Equal(resize.Disks, identities),
+		resize.Step != link.GrowStorage && reported.grewImplicitly(resize):
 		resize = restart(resize)
 	case resize.Step == link.GrowZeroing && reported.unmoved != "":
 		// The leader checks only its own metadata, so the node whose metadata has not moved must lead.
@@ -105,7 +107,13 @@ type progress struct {
 
 func collectProgress(tx *model.Tx, d *model.Definition, vd model.VolumeDefinition, disks []*model.Resource) progress {
 	target := desired.DeviceKiB(tx.World, d, vd)
-	out := progress{settled: true, grown: true, done: true, ready: true, netKiB: replica.NetKiB(tx.World, d.Name, vd.Number)}
+	out := progress{
+		settled: true,
+		grown:   true,
+		done:    true,
+		ready:   true,
+		netKiB:  replica.NetKiB(tx.World, d.Name, vd.Number),
+	}
 	for _, r := range disks {
 		st, ok := replica.CurrentStatus(tx.World, r)
 		vs, known := st.Volume(vd.Number)
@@ -114,7 +122,7 @@ func collectProgress(tx *model.Tx, d *model.Definition, vd model.VolumeDefinitio
 		}
 		out.grown = out.grown && replica.BackingKiB(r, vs) >= desired.BackingKiB(vd, r, target)
 		out.done = out.done && replica.LayerKiB(vs, v1.LayerTypeDrbd) >= target
-		done := vd.Resize.Step == link.GrowStorage || vs.DRBD != nil && vs.DRBD.Grown == vd.Resize.Step
+		done := vd.Resize.Step == link.GrowStorage || (vs.DRBD != nil && vs.DRBD.Grown == vd.Resize.Step)
 		out.ready = out.ready && done
 		if !done && st.Progress == model.ProgressReady {
 			out.unmoved = r.Node

@@ -42,12 +42,15 @@ func TestVolumesInDifferentPools(t *testing.T) {
 			c.Must("POST", "/v1/nodes/"+n+"/storage-pools", v1.StoragePool{StoragePoolName: "fast",
 				ProviderKind: v1.ProviderKindFileThin, Props: map[string]string{model.KeyPoolBacking: "/fast"}})
 		}
-		c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "db"}})
+		c.Must("POST", "/v1/resource-definitions",
+			v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "db"}})
 		for _, pool := range []string{"pool", "fast"} {
-			c.Must("POST", "/v1/resource-definitions/db/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
-				SizeKiB: 65536, Props: map[string]string{"StorPoolName": pool}}})
+			c.Must("POST", "/v1/resource-definitions/db/volume-definitions",
+				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{
+					SizeKiB: 65536, Props: map[string]string{"StorPoolName": pool}}})
 		}
-		c.Must("POST", "/v1/resource-definitions/db/resources", []v1.ResourceCreate{{Resource: &v1.Resource{NodeName: "n1"}}, {Resource: &v1.Resource{NodeName: "n2"}}})
+		c.Must("POST", "/v1/resource-definitions/db/resources",
+			[]v1.ResourceCreate{{Resource: &v1.Resource{NodeName: "n1"}}, {Resource: &v1.Resource{NodeName: "n2"}}})
 		c.AwaitDisks("db", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 		size := int64(131072)
 		c.Must("PUT", "/v1/resource-definitions/db/volume-definitions/1", v1.VolumeDefinitionModify{SizeKiB: &size})
@@ -62,7 +65,8 @@ func TestVolumesInDifferentPools(t *testing.T) {
 				v := r.Volumes[i]
 				isUpToDate := v.State != nil && v.State.DiskState == "UpToDate"
 				if v.StoragePoolName != want.pool || !isUpToDate || *v.UsableSizeKiB < want.kib {
-					t.Errorf("volume %d on %s: pool %s, %+v, %d KiB", i, r.NodeName, v.StoragePoolName, v.State, *v.UsableSizeKiB)
+					t.Errorf("volume %d on %s: pool %s, %+v, %d KiB",
+						i, r.NodeName, v.StoragePoolName, v.State, *v.UsableSizeKiB)
 				}
 			}
 		}
@@ -80,8 +84,10 @@ func TestReplicatedShrink(t *testing.T) {
 		const vd = "/v1/resource-definitions/data/volume-definitions/0"
 		size := int64(1 << 19)
 		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{SizeKiB: &size}, "Cannot shrink", "may contain data")
-		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{Flags: []string{"GROSS_SIZE"}}, "Cannot shrink", "GROSS_SIZE")
-		if got := cluster.Get[v1.VolumeDefinition](c, vd); got.SizeKiB != 1<<20 || slices.Contains(got.Flags, "GROSS_SIZE") {
+		c.ExpectRejected("PUT", vd, v1.VolumeDefinitionModify{Flags: []string{"GROSS_SIZE"}}, "Cannot shrink",
+			"GROSS_SIZE")
+		if got := cluster.Get[v1.VolumeDefinition](c, vd); got.SizeKiB != 1<<20 ||
+			slices.Contains(got.Flags, "GROSS_SIZE") {
 			t.Errorf("volume definition = %+v", got)
 		}
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})

@@ -47,7 +47,10 @@ func TestDisklessSizeUnknownUntilDiskIsActive(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
 		one := v1.FlexInt(1)
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "one", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one}})
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         "one",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &one},
+		})
 		c.Spawn("one", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate"})
 		c.Must("POST", "/v1/resource-definitions/data/resources/n1/deactivate", nil)
@@ -58,7 +61,8 @@ func TestDisklessSizeUnknownUntilDiskIsActive(t *testing.T) {
 		}
 		c.Must("POST", "/v1/resource-definitions/data/resources/n1/activate", nil)
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "Diskless"})
-		if got, want := n2.Machine.DeviceSize(clustertest.DRBDDevice), c.Node("n1").Machine.DeviceSize(clustertest.DRBDDevice); got != want || want <= 0 {
+		if got, want := n2.Machine.DeviceSize(clustertest.DRBDDevice), c.Node("n1").
+			Machine.DeviceSize(clustertest.DRBDDevice); got != want || want <= 0 {
 			t.Errorf("the diskless device has %d bytes, the diskful device %d", got, want)
 		}
 	})

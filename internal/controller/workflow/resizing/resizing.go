@@ -24,7 +24,13 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "grow volumes", Advance: advance, DependsOnOnline: true, Waits: waits, Simulate: simulate}
+	return workflow.Workflow{
+		Name:            "grow volumes",
+		Advance:         advance,
+		DependsOnOnline: true,
+		Waits:           waits,
+		Simulate:        simulate,
+	}
 }
 
 // describeStep describes what the diskful nodes do in a step.
@@ -55,12 +61,18 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 }
 
 func waitOf(w *model.World, d *model.Definition, vd model.VolumeDefinition) workflow.Wait {
-	out := workflow.Wait{Object: describe.VolumeDefinitionName(d.Name, vd.Number), Desired: fmt.Sprintf("%d KiB", vd.SizeKiB),
-		Observed: fmt.Sprintf("%d KiB", vd.Resize.FromKiB), Missing: "the size is being changed", Reason: describeStep(vd.Resize.Step)}
+	out := workflow.Wait{
+		Object:   describe.VolumeDefinitionName(d.Name, vd.Number),
+		Desired:  fmt.Sprintf("%d KiB", vd.SizeKiB),
+		Observed: fmt.Sprintf("%d KiB", vd.Resize.FromKiB),
+		Missing:  "the size is being changed",
+		Reason:   describeStep(vd.Resize.Step),
+	}
 	offline := replica.OfflineDiskfulNodes(w, d.Name)
 	switch {
 	case len(offline) > 0:
-		out.Reason, out.Correction = "it is waiting for "+describe.NodeNames(offline)+", which cannot be reached", "Start the satellites on those nodes."
+		out.Reason, out.Correction = "it is waiting for "+describe.NodeNames(offline)+", which cannot be reached",
+			"Start the satellites on those nodes."
 	case len(replica.ActiveDisks(w, d.Name, vd.Number)) == 0:
 		out.Reason, out.Correction = "no diskful replica is active", "Activate one with 'resource activate'."
 	default:
@@ -81,7 +93,8 @@ func simulate(tx *model.Tx, d *model.Definition) bool {
 		if leader == "" || desired.DeviceKiB(tx.World, d, vd) == 0 {
 			continue
 		}
-		next := nextStep(*vd.Resize, diskIdentities(disks, vd.Number), replica.NetKiB(tx.World, d.Name, vd.Number), leader)
+		next := nextStep(*vd.Resize, diskIdentities(disks, vd.Number),
+			replica.NetKiB(tx.World, d.Name, vd.Number), leader)
 		vd.Resize = &next
 		tx.PutVolumeDefinition(d.Name, vd)
 		advanced = true

@@ -85,7 +85,7 @@ func CreateReplicas(tx *model.Tx, in Request) ([]v1.ApiCallRc, error) {
 // several such disks, because it would overwrite all but one.
 func checkUnreplicated(in Request) error {
 	nodes := replica.UnreplicatedSnapshot(in.Snapshot)
-	ambiguous := len(in.Nodes) == 0 || len(in.Nodes) > 1 && replica.IsReplicated(in.To)
+	ambiguous := len(in.Nodes) == 0 || (len(in.Nodes) > 1 && replica.IsReplicated(in.To))
 	if nodes == nil || !ambiguous {
 		return nil
 	}
@@ -103,7 +103,9 @@ func NodeNames(parts []model.SnapshotNode) []string {
 
 // CreateReplica creates the replica on one node, with the given properties. addedNodes lists all nodes that
 // get a replica from the snapshot in the same transaction.
-func CreateReplica(tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []string, keys map[int]string, props map[string]string) ([]v1.ApiCallRc, error) {
+func CreateReplica(
+	tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []string, keys map[int]string, props map[string]string,
+) ([]v1.ApiCallRc, error) {
 	d, _ := tx.Definitions.Get(in.To.Name)
 	stack, err := StackFor(in.Snapshot, d, n)
 	if err != nil {
@@ -117,9 +119,21 @@ func CreateReplica(tx *model.Tx, in Request, n model.SnapshotNode, addedNodes []
 		if err != nil {
 			return nil, err
 		}
-		v := model.Volume{Pool: pool.Name, Key: dev.Key, FormerKey: dev.FormerKey, From: &model.Origin{
-			Definition: in.Snapshot.Definition, Snapshot: in.Snapshot.Name, UUID: dev.UUID, Source: dev.Source,
-			DataID: dataID(in.Snapshot, vd, n, pool), ExternalMetadata: slices.ContainsFunc(dev.Parts, func(p model.VolumePart) bool { return p.Suffix == capability.DRBDMeta })}}
+		v := model.Volume{
+			Pool:      pool.Name,
+			Key:       dev.Key,
+			FormerKey: dev.FormerKey,
+			From: &model.Origin{
+				Definition: in.Snapshot.Definition,
+				Snapshot:   in.Snapshot.Name,
+				UUID:       dev.UUID,
+				Source:     dev.Source,
+				DataID:     dataID(in.Snapshot, vd, n, pool),
+				ExternalMetadata: slices.ContainsFunc(dev.Parts, func(p model.VolumePart) bool {
+					return p.Suffix == capability.DRBDMeta
+				}),
+			},
+		}
 		if k := keys[dev.Number]; k != "" {
 			v.Key, v.FormerKey = k, dev.Key
 		}
@@ -133,16 +147,20 @@ func newKeys(tx *model.Tx, s *model.SnapshotDefinition, passphrases []string) (m
 	if len(passphrases) == 0 {
 		return nil, nil
 	}
-	invalid := apierror.New(v1.FailInvalidCryptPassphrase, "Cannot set new passphrases for the copy of resource '%s'.", s.Definition).Ref("RscDfn", s.Definition)
+	invalid := apierror.New(v1.FailInvalidCryptPassphrase, "Cannot set new passphrases for the copy of resource '%s'.",
+		s.Definition).Ref("RscDfn", s.Definition)
 	if len(passphrases) > len(s.Volumes) {
-		return nil, invalid.Because("field 'volume_passphrases' has %d entries, but there are %d volumes", len(passphrases), len(s.Volumes)).Fix("Specify one passphrase for each volume, or none.")
+		return nil, invalid.Because("field 'volume_passphrases' has %d entries, but there are %d volumes",
+			len(passphrases), len(s.Volumes)).Fix("Specify one passphrase for each volume, or none.")
 	}
 	for _, n := range s.Nodes {
 		if !model.HasLayer(n.Stack, v1.LayerTypeLuks) {
-			return nil, invalid.Because("field 'volume_passphrases': the volumes on node '%s' are not encrypted", n.Node).Fix("Omit the field.")
+			return nil, invalid.Because("field 'volume_passphrases': the volumes on node '%s' are not encrypted",
+				n.Node).Fix("Omit the field.")
 		}
 		if slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool { return d.FormerKey != "" }) {
-			return nil, invalid.Because("a passphrase change was in progress on node '%s'", n.Node).Fix("Repeat the command in a moment.")
+			return nil, invalid.Because("a passphrase change was in progress on node '%s'", n.Node).
+				Fix("Repeat the command in a moment.")
 		}
 	}
 	out := map[int]string{}
@@ -171,14 +189,19 @@ func dataID(s *model.SnapshotDefinition, vd model.VolumeDefinition, n model.Snap
 
 // UsableParts returns the snapshot parts from which replicas are created. If no nodes are specified, it skips
 // unusable parts and returns a warning for each.
-func UsableParts(w *model.World, s *model.SnapshotDefinition, nodes []string) ([]model.SnapshotNode, []v1.ApiCallRc, error) {
+func UsableParts(
+	w *model.World, s *model.SnapshotDefinition, nodes []string,
+) ([]model.SnapshotNode, []v1.ApiCallRc, error) {
 	var out []model.SnapshotNode
 	for _, name := range nodes {
 		n, ok := s.On(name)
 		if !ok {
-			return nil, nil, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name, s.Definition, name).
-				Because("a snapshot can be restored only where its data is, which is on %s", strings.Join(quotedNodes(s), ", ")).
-				Fix("Restore it there, then add node '%s' with 'resource create'.", name).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", name)
+			return nil, nil, apierror.New(v1.FailNotFoundSnapshot,
+				"Snapshot '%s' of resource '%s' is not on node '%s'.", s.Name, s.Definition, name).
+				Because("a snapshot can be restored only where its data is, which is on %s",
+					strings.Join(quotedNodes(s), ", ")).
+				Fix("Restore it there, then add node '%s' with 'resource create'.",
+					name).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", name)
 		}
 		if f := checkUsable(w, s, n); f != nil {
 			return nil, nil, f
@@ -221,22 +244,29 @@ func quotedNodes(s *model.SnapshotDefinition) []string {
 // checkUsable returns the reason why no replica can be created from a node's part of a snapshot, or nil.
 func checkUsable(w *model.World, s *model.SnapshotDefinition, n model.SnapshotNode) *apierror.Error {
 	reject := func(code v1.Code, cause, fix string) *apierror.Error {
-		return apierror.New(code, "Snapshot '%s' of resource '%s' cannot be restored on node '%s'.", s.Name, s.Definition, n.Node).
+		return apierror.New(code, "Snapshot '%s' of resource '%s' cannot be restored on node '%s'.",
+			s.Name, s.Definition, n.Node).
 			Because("%s", cause).Fix("%s", fix).Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n.Node)
 	}
 	switch {
 	case n.Deleting != nil:
 		return reject(v1.FailNotFoundSnapshot, "it is being deleted there", "Choose another node or another snapshot.")
 	case n.Created == nil || s.Group != "":
-		return reject(v1.FailNotFoundSnapshot, "it has not been taken there yet", "Wait until 'snapshot list' shows it as Successful.")
+		return reject(v1.FailNotFoundSnapshot, "it has not been taken there yet",
+			"Wait until 'snapshot list' shows it as Successful.")
 	case w.SnapshotLost(s, n):
-		return reject(v1.FailNotFoundSnapshot, "its storage is missing there", "Restore the storage, or choose another node or another snapshot.")
+		return reject(v1.FailNotFoundSnapshot, "its storage is missing there",
+			"Restore the storage, or choose another node or another snapshot.")
 	case len(n.Stack) == 0:
-		return reject(v1.FailInvalidLayerStack, "it was taken by an earlier version, which did not record the layers of its volumes", "Take a new snapshot.")
+		return reject(v1.FailInvalidLayerStack,
+			"it was taken by an earlier version, which did not record the layers of its volumes",
+			"Take a new snapshot.")
 	case replica.IsNodeVacating(w, n.Node):
-		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted", "Choose another node, or return this node to service with 'node restore'.")
+		return reject(v1.FailEvacuating, "the node is being evacuated or deleted, or has been evicted",
+			"Choose another node, or return this node to service with 'node restore'.")
 	case !w.Online(n.Node):
-		return reject(v1.FailNotConnected, "the node is not online: "+describe.OfflineReason(w, n.Node), "Bring its satellite back online, or choose another node.")
+		return reject(v1.FailNotConnected, "the node is not online: "+describe.OfflineReason(w, n.Node),
+			"Bring its satellite back online, or choose another node.")
 	}
 	return nil
 }
@@ -252,9 +282,12 @@ func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.Snapshot
 		return slices.DeleteFunc(slices.Clone(stack), func(l v1.LayerType) bool { return l == v1.LayerTypeDrbd })
 	}
 	if !slices.Equal(withoutDRBD(d.Stack), withoutDRBD(n.Stack)) {
-		return nil, apierror.New(v1.FailInvalidLayerStack, "Snapshot '%s' cannot be restored into resource '%s'.", s.Name, d.Name).
-			Because("the resource definition has the layers %s, but the snapshot's data was written with %s", formatStack(d.Stack), formatStack(n.Stack)).
-			Fix("Create the resource definition without a layer list, or with --layer-list %s.", formatStack(n.Stack)).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+		return nil, apierror.New(v1.FailInvalidLayerStack, "Snapshot '%s' cannot be restored into resource '%s'.",
+			s.Name, d.Name).
+			Because("the resource definition has the layers %s, but the snapshot's data was written with %s",
+				formatStack(d.Stack), formatStack(n.Stack)).
+			Fix("Create the resource definition without a layer list, or with --layer-list %s.",
+				formatStack(n.Stack)).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	return d.Stack, nil
 }
@@ -263,11 +296,15 @@ func StackFor(s *model.SnapshotDefinition, d *model.Definition, n model.Snapshot
 func CheckRenamed(s *model.SnapshotDefinition, pools map[string]string) error {
 	for _, old := range slices.Sorted(maps.Keys(pools)) {
 		if !slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
-			return slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool { return model.Key(d.Pool) == model.Key(old) })
+			return slices.ContainsFunc(n.Devices, func(d model.SnapshotDevice) bool {
+				return model.Key(d.Pool) == model.Key(old)
+			})
 		}) {
 			return apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' cannot be renamed.", old).
-				Because("field 'stor_pool_rename': snapshot '%s' of resource '%s' does not use a storage pool with that name", s.Name, s.Definition).
-				Fix("Omit the field, or specify one of the snapshot's storage pools as the old name.").Ref("StorPoolDfn", old)
+				Because("field 'stor_pool_rename': snapshot '%s' of resource '%s' does not use a storage pool with "+
+					"that name", s.Name, s.Definition).
+				Fix("Omit the field, or specify one of the snapshot's storage pools as the old name.").
+				Ref("StorPoolDfn", old)
 		}
 	}
 	return nil
@@ -283,13 +320,17 @@ func poolFor(w *model.World, node, old string, renamed map[string]string) (*mode
 	}
 	p, ok := w.Pools.Get(node, name)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(node, name), "Node", node, "StorPoolDfn", name)
+		return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(node, name), "Node", node,
+			"StorPoolDfn", name)
 	}
 	source, ok := w.Pools.Get(node, old)
 	if !ok || backingStorage(p) != backingStorage(source) {
-		return nil, apierror.New(v1.FailInvalidStoragePoolName, "The snapshot cannot be restored into storage pool '%s' on node '%s'.", p.Name, node).
-			Because("a restored volume shares its blocks with the snapshot, which is in storage pool '%s' on different storage", old).
-			Fix("Restore it without renaming the pool. Then add a replica in '%s' on another node, or move it there with 'resource toggle-disk'.", p.Name).
+		return nil, apierror.New(v1.FailInvalidStoragePoolName,
+			"The snapshot cannot be restored into storage pool '%s' on node '%s'.", p.Name, node).
+			Because("a restored volume shares its blocks with the snapshot, "+
+				"which is in storage pool '%s' on different storage", old).
+			Fix("Restore it without renaming the pool. Then add a replica in '%s' on another node, "+
+				"or move it there with 'resource toggle-disk'.", p.Name).
 			Ref("Node", node).Ref("StorPoolDfn", p.Name)
 	}
 	return p, nil

@@ -53,7 +53,8 @@ func TestRestoreOnOneNode(t *testing.T) {
 		c.Must("POST", restoreAA, in) // also creates the volume definitions
 		size, three := int64(1<<20), v1.FlexInt(3)
 		c.Must("PUT", "/v1/resource-definitions/copy/volume-definitions/0", v1.VolumeDefinitionModify{SizeKiB: &size})
-		c.Must("POST", "/v1/resource-definitions/copy/autoplace", v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
+		c.Must("POST", "/v1/resource-definitions/copy/autoplace",
+			v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
 		c.AwaitDisks("copy", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		c.ExpectData("copy", "before", "n1", "n2", "n3")
 	})
@@ -67,7 +68,8 @@ func TestRestoreIntoLargerVolumes(t *testing.T) {
 		defer c.Close()
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		in := c.NewRestoreTarget("copy")
-		c.Must("POST", "/v1/resource-definitions/copy/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 20}})
+		c.Must("POST", "/v1/resource-definitions/copy/volume-definitions",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 20}})
 		c.Network.HoldResync(true)
 		c.Must("POST", restoreAA+"?wait=10s", in)
 		c.AwaitDisks("copy", map[string]string{"n1": "UpToDate", "n2": "Inconsistent", "n3": "Diskless"})
@@ -145,8 +147,14 @@ func TestRestoreRejected(t *testing.T) {
 			{restoreAA + "x", v1.SnapshotRestore{ToResource: "copy"}, []string{"'s1x'", "not found"}},
 			{restoreAA, v1.SnapshotRestore{ToResource: "bb"}, []string{"'bb'", "already", "rollback"}},
 			{restoreAA, v1.SnapshotRestore{ToResource: "copy", Nodes: []string{"n2"}}, []string{"'n2'", "'n1'"}},
-			{restoreAA, v1.SnapshotRestore{ToResource: "copy", StorPoolRename: map[string]string{"typo": "pool"}}, []string{"stor_pool_rename", "'typo'"}},
-			{restoreAA, v1.SnapshotRestore{ToResource: "copy", StorPoolRename: map[string]string{"pool": "nosuch"}}, []string{"'nosuch'"}},
+			{restoreAA, v1.SnapshotRestore{
+				ToResource:     "copy",
+				StorPoolRename: map[string]string{"typo": "pool"},
+			}, []string{"stor_pool_rename", "'typo'"}},
+			{restoreAA, v1.SnapshotRestore{
+				ToResource:     "copy",
+				StorPoolRename: map[string]string{"pool": "nosuch"},
+			}, []string{"'nosuch'"}},
 		} {
 			c.ExpectRejected("POST", bad.path, bad.in, bad.wantErr...)
 		}

@@ -30,18 +30,27 @@ func CreateVolumeDefinitions(tx *model.Tx, s *model.SnapshotDefinition, d *model
 
 // createVolumeDefinitions implements CreateVolumeDefinitions. keys holds new encrypted passphrases by volume
 // number.
-func createVolumeDefinitions(tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition, keys map[int]string) ([]v1.ApiCallRc, error) {
+func createVolumeDefinitions(
+	tx *model.Tx, s *model.SnapshotDefinition, d *model.Definition, keys map[int]string,
+) ([]v1.ApiCallRc, error) {
 	if err := checkEmpty(tx.World, d); err != nil {
 		return nil, err
 	}
 	var out []v1.ApiCallRc
 	for _, v := range s.Volumes {
-		created, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{Number: &v.Number, SizeKiB: v.SizeKiB, Gross: v.Gross, Encrypted: v.Encrypted,
-			Props: CopyableProps(prop.VolumeDefinition, v.Props), Sealed: cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase])})
+		created, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{
+			Number:    &v.Number,
+			SizeKiB:   v.SizeKiB,
+			Gross:     v.Gross,
+			Encrypted: v.Encrypted,
+			Props:     CopyableProps(prop.VolumeDefinition, v.Props),
+			Sealed:    cmp.Or(keys[v.Number], v.Props[volumekey.PropPassphrase]),
+		})
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), created.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number)))
+		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), created.UUID, "RscDfn",
+			d.Name, "VlmNr", strconv.Itoa(v.Number)))
 	}
 	return out, nil
 }
@@ -64,18 +73,21 @@ func CopyableProps(class prop.Class, props map[string]string) map[string]string 
 }
 
 // historyProps lists the properties that record the history of an object.
-var historyProps = []string{drbdalloc.KeyWinner, definition.KeyCurrentGI, volumekey.PropPassphrase, "AutoSnapshot/NextAutoId"}
+var historyProps = []string{drbdalloc.KeyWinner, definition.KeyCurrentGI, volumekey.PropPassphrase,
+	"AutoSnapshot/NextAutoId"}
 
 // checkEmpty rejects a definition that has replicas, because they have their own data.
 func checkEmpty(w *model.World, d *model.Definition) error {
 	if d.Deleting != nil {
 		return apierror.New(v1.FailInUse, "Resource definition '%s' is being deleted.", d.Name).
-			Because("its deletion has started and cannot be canceled").Fix("Restore into another resource definition.").Ref("RscDfn", d.Name)
+			Because("its deletion has started and cannot be canceled").
+			Fix("Restore into another resource definition.").Ref("RscDfn", d.Name)
 	}
 	for r := range w.Resources.Under(d.Name) {
 		return apierror.New(v1.FailExistsResource, "The snapshot cannot be restored into resource '%s'.", d.Name).
 			Because("the resource already exists on node '%s' and has its own data", r.Node).
-			Fix("Restore into a new resource definition. To revert the resource to one of its own snapshots, use 'snapshot rollback'.").
+			Fix("Restore into a new resource definition. To revert the resource to one of its own snapshots, "+
+				"use 'snapshot rollback'.").
 			Ref("RscDfn", d.Name).Ref("Node", r.Node)
 	}
 	return nil
@@ -84,8 +96,11 @@ func checkEmpty(w *model.World, d *model.Definition) error {
 // CheckVolumes rejects volume definitions that cannot hold the data of the snapshot.
 func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
 	mismatch := func(cause string, args ...any) error {
-		return apierror.New(v1.FailInvalidVolumeSize, "The volume definitions of resource '%s' do not match snapshot '%s'.", d.Name, s.Name).Because(cause, args...).
-			Fix("Create them with 'snapshot volume-definition restore' in a resource definition that has no volume definitions.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+		return apierror.New(v1.FailInvalidVolumeSize,
+			"The volume definitions of resource '%s' do not match snapshot '%s'.", d.Name, s.Name).
+			Because(cause, args...).
+			Fix("Create them with 'snapshot volume-definition restore' in a resource definition that has no volume "+
+				"definitions.").Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 	}
 	for _, vd := range d.Volumes {
 		if !slices.ContainsFunc(s.Volumes, func(v model.SnapshotVolume) bool { return v.Number == vd.Number }) {
@@ -110,7 +125,8 @@ func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
 func RestoringReplica(w *model.World, s *model.SnapshotDefinition, node string) (*model.Resource, bool) {
 	for r := range w.ResourcesOn(node) {
 		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
-			return v.From != nil && model.Key(v.From.Definition) == model.Key(s.Definition) && model.Key(v.From.Snapshot) == model.Key(s.Name)
+			return v.From != nil && model.Key(v.From.Definition) == model.Key(s.Definition) &&
+				model.Key(v.From.Snapshot) == model.Key(s.Name)
 		}) {
 			return r, true
 		}

@@ -17,8 +17,11 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	for _, r := range replica.Replicas(w, d.Name) {
 		for _, v := range r.Volumes {
 			if v.From != nil && r.Deleting == nil {
-				out = append(out, workflow.Wait{Node: r.Node, Missing: "the data of snapshot '" + v.From.Snapshot + "' of '" + v.From.Definition + "'",
-					Reason: "the node is creating the volume from it; the snapshot is kept until then"})
+				out = append(out, workflow.Wait{
+					Node:    r.Node,
+					Missing: "the data of snapshot '" + v.From.Snapshot + "' of '" + v.From.Definition + "'",
+					Reason:  "the node is creating the volume from it; the snapshot is kept until then",
+				})
 				break
 			}
 		}

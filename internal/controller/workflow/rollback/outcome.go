@@ -31,8 +31,12 @@ func Continue(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		return append([]v1.ApiCallRc{failure}, more...), err
 	}
 	setBlocked(tx, d, errorText(err))
-	return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The rollback of resource '" + d.Name + "' is waiting.",
-		Cause: errorText(err), Correction: "It continues automatically once the cause is fixed; see 'holdfast status'."}}, nil
+	return []v1.ApiCallRc{{
+		RetCode:    v1.WarnNoEffect,
+		Message:    "The rollback of resource '" + d.Name + "' is waiting.",
+		Cause:      errorText(err),
+		Correction: "It continues automatically once the cause is fixed; see 'holdfast status'.",
+	}}, nil
 }
 
 // IsReversible reports whether a rollback is in progress that can still return to its safety snapshot.
@@ -45,7 +49,8 @@ func IsReversible(d *model.Definition) bool {
 func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition) error {
 	for r := range tx.Resources.Under(d.Name) {
 		if r.Deleting == nil && replica.IsInUse(tx.World, r) {
-			return rollbackError(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop the application that uses it.")
+			return rollbackError(d, safety, v1.FailInUse, "it is in use on node '"+r.Node+"'",
+				"Unmount it or stop the application that uses it.")
 		}
 	}
 	reverse(tx, d)
@@ -53,7 +58,11 @@ func Cancel(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition)
 }
 
 func reverse(tx *model.Tx, d *model.Definition) {
-	deleteReplicas(tx, d, model.Rollback{Snapshot: d.Rollback.Safety, Safety: d.Rollback.Safety, Missing: d.Rollback.Missing})
+	deleteReplicas(tx, d, model.Rollback{
+		Snapshot: d.Rollback.Safety,
+		Safety:   d.Rollback.Safety,
+		Missing:  d.Rollback.Missing,
+	})
 }
 
 // BlockedReason returns why a rollback cannot proceed, or "" if nothing is known to block it.
@@ -127,8 +136,10 @@ func recordFailure(tx *model.Tx, d *model.Definition, cause string) {
 func fail(tx *model.Tx, d *model.Definition, cause string) v1.ApiCallRc {
 	recordFailure(tx, d, cause)
 	reverse(tx, d)
-	return apierror.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.", d.Name, d.Rollback.Snapshot).
-		Because("%s", cause).Fix("The resource is reverted to its previous data. Roll back to another snapshot, or restore a backup.").
+	return apierror.New(v1.FailNotFoundSnapshot, "The rollback of resource '%s' to snapshot '%s' failed.",
+		d.Name, d.Rollback.Snapshot).
+		Because("%s", cause).
+		Fix("The resource is reverted to its previous data. Roll back to another snapshot, or restore a backup.").
 		Ref("RscDfn", d.Name).Ref("Snapshot", d.Rollback.Snapshot).RC()
 }
 

@@ -158,7 +158,8 @@ func TestBlankReplicaDoesNotCompleteARollback(t *testing.T) {
 		time.Sleep(time.Minute) // simulated time
 		c.Call("POST", "/v1/resource-definitions/aa/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
 		time.Sleep(time.Minute) // simulated time
-		if _, ok := c.AlertAbout("rollback of aa to snapshot s1 failed"); !ok || c.SnapshotData("n1", "aa", safety) != "after" {
+		if _, ok := c.AlertAbout("rollback of aa to snapshot s1 failed"); !ok ||
+			c.SnapshotData("n1", "aa", safety) != "after" {
 			t.Errorf("alert: %t; the safety snapshot holds %q", ok, c.SnapshotData("n1", "aa", safety))
 		}
 	})

@@ -31,7 +31,8 @@ import (
 // Check returns the reason why a resource cannot be rolled back to a snapshot now, or nil.
 func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) error {
 	if d.Deleting != nil || d.Rollback != nil {
-		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress", "Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
+		return rollbackError(d, s, v1.FailInUse, "a deletion or another rollback of the resource is in progress",
+			"Wait until it has completed; 'explain resource "+d.Name+"' shows what it is waiting for.")
 	}
 	if err := restoring.CheckVolumes(s, d); err != nil {
 		return err
@@ -53,7 +54,8 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 		}
 	}
 	if !placed {
-		return rollbackError(d, s, v1.FailNotFoundResource, "the resource has no replicas", "Use 'snapshot resource restore' to recreate it.")
+		return rollbackError(d, s, v1.FailNotFoundResource, "the resource has no replicas",
+			"Use 'snapshot resource restore' to recreate it.")
 	}
 	if !slices.ContainsFunc(parts, func(n model.SnapshotNode) bool {
 		r, ok := w.Resources.Get(d.Name, n.Node)
@@ -67,12 +69,15 @@ func Check(w *model.World, d *model.Definition, s *model.SnapshotDefinition) err
 // noDiskError returns the error for a snapshot from which no replica would be created, so that all replicas
 // would start empty.
 func noDiskError(d *model.Definition, s *model.SnapshotDefinition, parts []model.SnapshotNode) error {
-	return rollbackError(d, s, v1.FailNotFoundResource, "the snapshot is on "+describe.NodeNames(restoring.NodeNames(parts))+", where the resource has no diskful replica",
+	return rollbackError(d, s, v1.FailNotFoundResource,
+		"the snapshot is on "+describe.NodeNames(restoring.NodeNames(parts))+
+			", where the resource has no diskful replica",
 		"Create a replica there first, or restore the snapshot into a new resource.")
 }
 
 func rollbackError(d *model.Definition, s *model.SnapshotDefinition, code v1.Code, cause, fix string) *apierror.Error {
-	return apierror.New(code, "Cannot roll back resource '%s' to snapshot '%s'.", d.Name, s.Name).Because("%s", cause).Fix("%s", fix).
+	return apierror.New(code, "Cannot roll back resource '%s' to snapshot '%s'.", d.Name, s.Name).Because("%s", cause).
+		Fix("%s", fix).
 		Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 }
 
@@ -81,20 +86,28 @@ func checkReplica(w *model.World, d *model.Definition, s *model.SnapshotDefiniti
 	_, hasSnapshot := s.On(r.Node)
 	switch {
 	case replica.IsInUse(w, r), snapshotting.MayBePrimary(w, r):
-		return rollbackError(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'", "Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailInUse, "it is in use on node '"+r.Node+"'",
+			"Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").
+			Ref("Node", r.Node)
 	case r.Deleting != nil || r.Inactive || r.Toggle != model.ToggleNone:
-		return rollbackError(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is inactive or is being changed", "Activate it, or wait until 'resource list -r "+d.Name+"' shows no pending change.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is inactive or is being changed",
+			"Activate it, or wait until 'resource list -r "+d.Name+"' shows no pending change.").Ref("Node", r.Node)
 	case slices.ContainsFunc(r.Volumes, func(v model.Volume) bool { return v.From != nil }):
-		return rollbackError(d, s, v1.FailInUse, "its replica on node '"+r.Node+"' is still being created from a snapshot", "Repeat the command in a moment.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailInUse, "its replica on node '"+r.Node+
+			"' is still being created from a snapshot", "Repeat the command in a moment.").Ref("Node", r.Node)
 	case r.DRBD == nil && !hasSnapshot:
-		return rollbackError(d, s, v1.FailNotFoundSnapshot, "without DRBD, each node has its own data, and the snapshot is not on node '"+r.Node+"'",
-			"Restore the snapshot into a new resource, or delete the disk on that node if its data is not needed.").Ref("Node", r.Node)
+		return rollbackError(d, s, v1.FailNotFoundSnapshot,
+			"without DRBD, each node has its own data, and the snapshot is not on node '"+r.Node+"'",
+			"Restore the snapshot into a new resource, or delete the disk on that node if its data is not needed.").
+			Ref("Node", r.Node)
 	case r.DRBD == nil && !w.Online(r.Node):
-		return rollbackError(d, s, v1.FailNotConnected, "without DRBD, each node has its own data, and node '"+r.Node+"' is offline",
+		return rollbackError(d, s, v1.FailNotConnected,
+			"without DRBD, each node has its own data, and node '"+r.Node+"' is offline",
 			"Bring the node back online, or restore the snapshot into a new resource.").Ref("Node", r.Node)
 	}
 	if blocking := snapshotting.BlockingDeletion(w, r); blocking != nil {
-		return rollbackError(d, s, v1.FailExistsSnapshot, "property "+snapshotting.KeyDeleteStrategy+" is Delete, and snapshots depend on the volume on node '"+r.Node+"'",
+		return rollbackError(d, s, v1.FailExistsSnapshot, "property "+snapshotting.KeyDeleteStrategy+
+			" is Delete, and snapshots depend on the volume on node '"+r.Node+"'",
 			"Set it to Dynamic for the resource definition.").Ref("Node", r.Node)
 	}
 	return nil
@@ -107,12 +120,15 @@ func Start(tx *model.Tx, d *model.Definition, s, safety *model.SnapshotDefinitio
 		return err
 	}
 	if len(inUse) > 0 {
-		return rollbackError(d, s, v1.FailInUse, "it is in use on "+describe.NodeNames(inUse), "Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").Ref("Node", inUse[0])
+		return rollbackError(d, s, v1.FailInUse, "it is in use on "+describe.NodeNames(inUse),
+			"Unmount it or stop the application that uses it, or restore the snapshot into a new resource.").
+			Ref("Node", inUse[0])
 	}
 	for _, n := range safety.Nodes {
 		st, _ := tx.SnapshotStatus.Get(d.Name, n.Node)
 		if rep, _ := st.Snapshot(n.UUID); rep.InUse {
-			return rollbackError(d, s, v1.FailInUse, "it has been used on node '"+n.Node+"' since the command started", "Unmount it or stop the application that uses it.").Ref("Node", n.Node)
+			return rollbackError(d, s, v1.FailInUse, "it has been used on node '"+n.Node+"' since the command started",
+				"Unmount it or stop the application that uses it.").Ref("Node", n.Node)
 		}
 	}
 	clearFailures(tx, d.Name)
@@ -173,7 +189,8 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 	}
 	s, ok := tx.Snapshots.Get(d.Name, d.Rollback.Snapshot)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, d.Rollback.Snapshot), "RscDfn", d.Name, "Snapshot", d.Rollback.Snapshot)
+		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, d.Rollback.Snapshot),
+			"RscDfn", d.Name, "Snapshot", d.Rollback.Snapshot)
 	}
 	parts, notes, err := restoring.UsableParts(tx.World, s, nil)
 	if err != nil {
@@ -191,7 +208,10 @@ func recreateReplicas(tx *model.Tx, definition string) ([]v1.ApiCallRc, error) {
 		if i < 0 {
 			continue // the node had no disk
 		}
-		rcs, err := restoring.CreateReplica(tx, restoring.Request{Snapshot: s, To: d}, n, restoring.NodeNames(parts), nil, d.Rollback.Missing[i].Props)
+		rcs, err := restoring.CreateReplica(tx, restoring.Request{
+			Snapshot: s,
+			To:       d,
+		}, n, restoring.NodeNames(parts), nil, d.Rollback.Missing[i].Props)
 		if err != nil {
 			return nil, err
 		}
@@ -261,7 +281,14 @@ func addRemainingReplicas(tx *model.Tx, d *model.Definition) ([]v1.ApiCallRc, er
 			stillMissing = append(stillMissing, old)
 			continue
 		}
-		spec := replica.Spec{Definition: d.Name, Node: old.Node, Stack: old.Stack, Diskless: old.Diskless, Props: old.Props, Restored: map[int]model.Volume{}}
+		spec := replica.Spec{
+			Definition: d.Name,
+			Node:       old.Node,
+			Stack:      old.Stack,
+			Diskless:   old.Diskless,
+			Props:      old.Props,
+			Restored:   map[int]model.Volume{},
+		}
 		spec.DRBD.Client = old.DRBD != nil && old.DRBD.Client
 		for _, v := range old.Volumes {
 			spec.Restored[v.Number] = model.Volume{Pool: v.Pool}

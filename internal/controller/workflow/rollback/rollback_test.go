@@ -36,7 +36,8 @@ func TestRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.ForSnapshots(t, nil)
 		defer c.Close()
-		c.Must("PUT", "/v1/resource-definitions/aa/resources/n1", v1.ResourceModify{OverrideProps: map[string]string{"Aux/a": "1"}})
+		c.Must("PUT", "/v1/resource-definitions/aa/resources/n1",
+			v1.ResourceModify{OverrideProps: map[string]string{"Aux/a": "1"}})
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n3", "after")
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s2"})
@@ -120,7 +121,8 @@ func TestRollbackRejected(t *testing.T) {
 		c.Must("POST", "/v1/resource-definitions/aa/snapshots", v1.Snapshot{Name: "s1"})
 		c.WriteData("n3", "after")
 		c.ExpectRejected("POST", rollbackAA+"none", nil, "'none'", "not found")
-		c.ExpectRejected("POST", rollbackAA+"s1", v1.SnapshotRollback{ZfsRollbackStrategy: "typo"}, "zfs_rollback_strategy", "'typo'")
+		c.ExpectRejected("POST", rollbackAA+"s1", v1.SnapshotRollback{ZfsRollbackStrategy: "typo"},
+			"zfs_rollback_strategy", "'typo'")
 		if err := c.Node("n3").Machine.Hold(clustertest.DRBDDevice); err != nil {
 			t.Fatal(err)
 		}
@@ -181,9 +183,15 @@ func TestRollbackToSnapshotWithoutReplica(t *testing.T) {
 		c := clustertest.ForBackups(t)
 		defer c.Close()
 		b := c.BackUp(v1.BackupCreate{RscName: "bb"})
-		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{LastBackup: b.ID, TargetRscName: "aa", NodeName: "n3", DownloadOnly: true})
+		c.Must("POST", clustertest.BackupsPath+"/restore", v1.BackupRestore{
+			LastBackup:    b.ID,
+			TargetRscName: "aa",
+			NodeName:      "n3",
+			DownloadOnly:  true,
+		})
 		time.Sleep(20 * time.Second)
-		c.ExpectActionableError("POST", "/v1/resource-definitions/aa/snapshot-rollback/"+b.OriginSnap, nil, "no diskful replica")
+		c.ExpectActionableError("POST", "/v1/resource-definitions/aa/snapshot-rollback/"+b.OriginSnap, nil,
+			"no diskful replica")
 		time.Sleep(time.Minute)
 		c.ExpectData("aa", "before", "n1", "n2")
 	})

@@ -15,7 +15,10 @@ func plainPair(t *testing.T) *clustertest.Cluster {
 	t.Helper()
 	c := clustertest.WithDRBD(t, 2)
 	count := v1.FlexInt(2)
-	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "plain", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count, LayerStack: []string{"storage"}}})
+	c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+		Name:         "plain",
+		SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count, LayerStack: []string{"storage"}},
+	})
 	c.Spawn("plain", "data")
 	return c
 }

@@ -15,15 +15,20 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 	if d.Rollback == nil {
 		return nil
 	}
-	wait := workflow.Wait{Object: describe.DefinitionName(d.Name), Desired: "the data of snapshot '" + d.Rollback.Snapshot + "'"}
+	wait := workflow.Wait{
+		Object:  describe.DefinitionName(d.Name),
+		Desired: "the data of snapshot '" + d.Rollback.Snapshot + "'",
+	}
 	switch blocked := BlockedReason(w, d); {
 	case blocked != "":
 		wait.Missing, wait.Reason = "the new replicas", blocked
 		wait.Correction = "Fix the cause; the rollback then continues automatically."
 	case d.Deleting != nil:
-		wait.Missing, wait.Reason = "the deletion of the old replicas", "they are removed first; snapshot '"+d.Rollback.Safety+"' preserves their data"
+		wait.Missing, wait.Reason = "the deletion of the old replicas", "they are removed first; snapshot '"+
+			d.Rollback.Safety+"' preserves their data"
 		if nodes := onlineNodes(w, d); len(nodes) > 0 {
-			wait.Reason = "they are removed first, currently on " + describe.NodeNames(nodes) + "; snapshot '" + d.Rollback.Safety + "' preserves their data"
+			wait.Reason = "they are removed first, currently on " + describe.NodeNames(nodes) + "; snapshot '" +
+				d.Rollback.Safety + "' preserves their data"
 		}
 	case d.Rollback.Safety != "":
 		wait.Missing, wait.Reason = "the new replicas", "they are being created from the snapshot and synced"
@@ -32,7 +37,8 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 		for _, r := range d.Rollback.Missing {
 			offline = append(offline, r.Node)
 		}
-		wait.Missing, wait.Reason = "the replicas on "+describe.NodeNames(offline), "they are recreated when the nodes are back online"
+		wait.Missing, wait.Reason = "the replicas on "+describe.NodeNames(offline),
+			"they are recreated when the nodes are back online"
 		wait.Correction = "Start the satellites on those nodes, or use 'node lost' for nodes that are permanently lost."
 	}
 	return []workflow.Wait{wait}

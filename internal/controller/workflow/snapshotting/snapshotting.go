@@ -96,8 +96,15 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 		Props: map[string]string{KeySequence: strconv.Itoa(nextSequence(tx.World, d.Name))}}
 	for _, vd := range d.Volumes {
 		if vd.Deleting == nil {
-			s.Volumes = append(s.Volumes, model.SnapshotVolume{Number: vd.Number, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB,
-				Gross: vd.Gross, Encrypted: vd.Encrypted, Resizing: vd.Resize != nil, Props: vd.Props})
+			s.Volumes = append(s.Volumes, model.SnapshotVolume{
+				Number:    vd.Number,
+				UUID:      tx.NewUUID(),
+				SizeKiB:   vd.SizeKiB,
+				Gross:     vd.Gross,
+				Encrypted: vd.Encrypted,
+				Resizing:  vd.Resize != nil,
+				Props:     vd.Props,
+			})
 		}
 	}
 	for _, r := range replicas {
@@ -107,8 +114,15 @@ func Request(tx *model.Tx, d *model.Definition, name string, replicas []*model.R
 		}
 		for _, v := range r.Volumes {
 			if vd, ok := d.Volume(v.Number); ok && vd.Deleting == nil {
-				n.Devices = append(n.Devices, model.SnapshotDevice{Number: v.Number, UUID: tx.NewUUID(), Source: v.UUID, Pool: v.Pool, Parts: slices.Clone(v.Parts),
-					Key: v.Key, FormerKey: v.FormerKey})
+				n.Devices = append(n.Devices, model.SnapshotDevice{
+					Number:    v.Number,
+					UUID:      tx.NewUUID(),
+					Source:    v.UUID,
+					Pool:      v.Pool,
+					Parts:     slices.Clone(v.Parts),
+					Key:       v.Key,
+					FormerKey: v.FormerKey,
+				})
 			}
 		}
 		s.Nodes = append(s.Nodes, n)
@@ -142,7 +156,9 @@ func Delete(tx *model.Tx, s *model.SnapshotDefinition, nodes ...string) {
 	now := tx.Now
 	anyLeft := false
 	for i, n := range next.Nodes {
-		if n.Deleting == nil && slices.ContainsFunc(nodes, func(name string) bool { return model.Key(name) == model.Key(n.Node) }) {
+		if n.Deleting == nil && slices.ContainsFunc(nodes, func(name string) bool {
+			return model.Key(name) == model.Key(n.Node)
+		}) {
 			next.Nodes[i].Deleting = &now
 		}
 		anyLeft = anyLeft || next.Nodes[i].Deleting == nil
@@ -187,7 +203,9 @@ func ForgetNode(tx *model.Tx, node string) {
 			continue
 		}
 		next := *s
-		next.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n model.SnapshotNode) bool { return model.Key(n.Node) == model.Key(node) })
+		next.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n model.SnapshotNode) bool {
+			return model.Key(n.Node) == model.Key(node)
+		})
 		storeOrRemove(tx, &next)
 	}
 }
@@ -248,7 +266,9 @@ func CountInPool(w *model.World, node, pool string) int {
 		part, _ := s.On(node)
 		if slices.ContainsFunc(part.Devices, func(d model.SnapshotDevice) bool {
 			return model.Key(d.Pool) == model.Key(pool) ||
-				slices.ContainsFunc(d.Parts, func(p model.VolumePart) bool { return model.Key(p.Pool) == model.Key(pool) })
+				slices.ContainsFunc(d.Parts, func(p model.VolumePart) bool {
+					return model.Key(p.Pool) == model.Key(pool)
+				})
 		}) {
 			n++
 		}

@@ -29,7 +29,12 @@ func waits(w *model.World, d *model.Definition) []workflow.Wait {
 			if n.Created != nil && n.Deleting == nil && !lost {
 				continue
 			}
-			wait := workflow.Wait{Node: n.Node, Object: describe.SnapshotName(d.Name, s.Name) + " on node '" + n.Node + "'", Desired: "to be taken", Missing: "the snapshot"}
+			wait := workflow.Wait{
+				Node:    n.Node,
+				Object:  describe.SnapshotName(d.Name, s.Name) + " on node '" + n.Node + "'",
+				Desired: "to be taken",
+				Missing: "the snapshot",
+			}
 			if n.Deleting != nil {
 				wait.Desired, wait.Missing = "to be removed", "the completion of its deletion"
 			}

@@ -118,7 +118,8 @@ func TestUnfinishedDiskIsNotKept(t *testing.T) {
 			c.Call("POST", definition+"/resources/n4?wait=1s", clustertest.OnPool("n4", "pool"))
 		},
 		"n3": func(c *clustertest.Cluster) {
-			c.Call("POST", definition+"/volume-definitions?wait=1s", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+			c.Call("POST", definition+"/volume-definitions?wait=1s",
+				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		},
 	} {
 		t.Run(node, func(t *testing.T) {
@@ -152,7 +153,8 @@ func TestCancelRemovalOfUnscannableDisk(t *testing.T) {
 		n3 := c.Node("n3")
 		n3.Machine.SetFaults(clustertest.FailCommands("truncate"))
 		const definition = "/v1/resource-definitions/data"
-		c.Call("POST", definition+"/volume-definitions?wait=1s", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+		c.Call("POST", definition+"/volume-definitions?wait=1s",
+			v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 		n3.Machine.SetFaults(clustertest.FailCommands("truncate", "find"))
 		for _, to := range []string{"diskless", "diskful/pool"} {
 			c.Call("PUT", definition+"/resources/n3/toggle-disk/"+to+"?wait=1s", nil)

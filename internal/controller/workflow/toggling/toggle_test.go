@@ -22,8 +22,11 @@ func TestEncryptedToggle(t *testing.T) {
 		defer c.Close()
 		c.Must("POST", "/v1/encryption/passphrase", v1.PassPhraseCreate{NewPassphrase: "hush"})
 		count := v1.FlexInt(2)
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "safe", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count,
-			NodeNameList: []string{"n1", "n2"}, LayerStack: []string{"drbd", "luks", "storage"}}})
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name: "safe",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &count,
+				NodeNameList: []string{"n1", "n2"}, LayerStack: []string{"drbd", "luks", "storage"}},
+		})
 		c.Spawn("safe", "web")
 		c.Must("POST", "/v1/resource-definitions/web/resources/n3/make-available", v1.ResourceMakeAvailable{})
 		c.AwaitDisks("web", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
@@ -61,8 +64,11 @@ func TestToggleExistingDisk(t *testing.T) {
 		c := clustertest.WithDRBD(t, 3)
 		defer c.Close()
 		c.Node("n3").Machine.MakeDir("/pool/second")
-		c.Must("POST", "/v1/nodes/n3/storage-pools", v1.StoragePool{StoragePoolName: "second", ProviderKind: v1.ProviderKindFileThin,
-			Props: map[string]string{model.KeyPoolBacking: "/pool/second"}})
+		c.Must("POST", "/v1/nodes/n3/storage-pools", v1.StoragePool{
+			StoragePoolName: "second",
+			ProviderKind:    v1.ProviderKindFileThin,
+			Props:           map[string]string{model.KeyPoolBacking: "/pool/second"},
+		})
 		filter := v1.AutoSelectFilter{StoragePoolList: []string{"pool"}}
 		c.Must("PUT", "/v1/resource-groups/three", v1.ResourceGroupModify{SelectFilter: &filter})
 		c.Spawn("three", "data")
@@ -80,7 +86,10 @@ func TestToggleExistingDisk(t *testing.T) {
 				{"DfltDisklessStorPool", v1.FailInvalidStoragePoolName, []string{"DfltDisklessStorPool", "'pool'"}},
 			} {
 				c.ExpectRejected("PUT", toggle+"/diskful/"+bad.pool, nil, bad.wantErr...)
-				c.ExpectRejected("PUT", toggle, v1.ToggleDiskRequest{Operation: "INTO_DRBD_DISKFUL", StoragePool: bad.pool}, bad.wantErr...)
+				c.ExpectRejected("PUT", toggle, v1.ToggleDiskRequest{
+					Operation:   "INTO_DRBD_DISKFUL",
+					StoragePool: bad.pool,
+				}, bad.wantErr...)
 				_, resp := c.Call("PUT", toggle+"/diskful/"+bad.pool, nil)
 				var rcs []v1.ApiCallRc
 				err := json.Unmarshal(resp, &rcs)

@@ -12,5 +12,11 @@ import (
 
 // Workflow returns the workflow for registration in package all.
 func Workflow() workflow.Workflow {
-	return workflow.Workflow{Name: "add and remove disks", Advance: advance, DependsOnOnline: true, Waits: waits, Simulate: simulate}
+	return workflow.Workflow{
+		Name:            "add and remove disks",
+		Advance:         advance,
+		DependsOnOnline: true,
+		Waits:           waits,
+		Simulate:        simulate,
+	}
 }

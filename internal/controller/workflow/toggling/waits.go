@@ -31,18 +31,35 @@ func waitOf(w *model.World, r *model.Resource) workflow.Wait {
 			return workflow.Wait{Missing: "the disk " + missing, Reason: reason, Correction: howToCancel}
 		}
 		if atRisk := replica.NodesLosingQuorum(w, r); len(atRisk) > 0 && !membership.IsDiskAnnounced(r) {
-			return workflow.Wait{Missing: "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
-				Reason: "too few other nodes are connected, so counting a disk that is not present yet would cause a loss of quorum", Correction: howToCancel}
+			return workflow.Wait{
+				Missing: "the disk is waiting until the replica is connected to " + describe.NodeNames(atRisk),
+				Reason: "too few other nodes are connected, so counting a disk that is not present yet would " +
+					"cause a loss of quorum",
+				Correction: howToCancel,
+			}
 		}
 		return workflow.Wait{Missing: "the disk is about to be created", Correction: howToCancel}
 	case model.ToggleAdding:
-		return workflow.Wait{Missing: "the disk is being created", Reason: "DRBD has not attached it yet", Correction: howToCancel}
+		return workflow.Wait{
+			Missing:    "the disk is being created",
+			Reason:     "DRBD has not attached it yet",
+			Correction: howToCancel,
+		}
 	case model.ToggleRemoveRequested:
 		if replica.OtherUpToDate(w, r.Definition, r.Node) == nil {
-			return workflow.Wait{Missing: "the disk is retained for now", Reason: "no other replica is UpToDate, so this may be the only replica with valid data",
-				Correction: "The removal continues automatically once another replica is UpToDate. " + howToCancel}
+			return workflow.Wait{
+				Missing:    "the disk is retained for now",
+				Reason:     "no other replica is UpToDate, so this may be the only replica with valid data",
+				Correction: "The removal continues automatically once another replica is UpToDate. " + howToCancel,
+			}
 		}
-		return workflow.Wait{Missing: "the disk is retained for now", Reason: "another replica is removing its disk, and disks are removed one at a time"}
+		return workflow.Wait{
+			Missing: "the disk is retained for now",
+			Reason:  "another replica is removing its disk, and disks are removed one at a time",
+		}
 	}
-	return workflow.Wait{Missing: "the storage is being removed", Reason: "the satellite has not reported its deletion yet"}
+	return workflow.Wait{
+		Missing: "the storage is being removed",
+		Reason:  "the satellite has not reported its deletion yet",
+	}
 }

@@ -87,8 +87,10 @@ func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, 
 	}
 	kib := (lowerKiB - offset/2) &^ 3
 	if kib <= 0 {
-		return 0, apierror.New(v1.FailInvalidVolumeSize, "Volume %d of resource '%s' is too small for the BCACHE layer.", v.Number, r.Name).
-			Because("its superblock takes %d KiB of the device's %d KiB", offset/2, lowerKiB).Fix("Use a larger volume.")
+		return 0, apierror.New(v1.FailInvalidVolumeSize,
+			"Volume %d of resource '%s' is too small for the BCACHE layer.", v.Number, r.Name).
+			Because("its superblock takes %d KiB of the device's %d KiB", offset/2, lowerKiB).
+			Fix("Use a larger volume.")
 	}
 	return kib, nil
 }
@@ -114,7 +116,8 @@ func dataOffset(props map[string]string) (int64, error) {
 		return 0, err
 	}
 	if n < minDataOffset || n%8 != 0 || n > 1<<31 {
-		return 0, devmapper.BadProperty(keyOffset, props[keyOffset], "a number of 512-byte sectors that is a multiple of 8 and at least 16")
+		return 0, devmapper.BadProperty(keyOffset, props[keyOffset],
+			"a number of 512-byte sectors that is a multiple of 8 and at least 16")
 	}
 	return n, nil
 }
@@ -189,9 +192,12 @@ var knownErrors = []struct {
 	match, message, fix string
 	code                v1.Code
 }{
-	{"Not enough buckets", "The cache device is too small for bcache.", "Increase BCache/Size or decrease BCache/Bucketsize.", v1.FailInvalidProp},
-	{"non-bcache superblock", "A device for bcache already contains other data.", "Run wipefs to identify the data. Nothing was changed.", v1.FailExistsVolume},
-	{"Already a bcache device", "A device for bcache already has a bcache superblock.", "Run bcache-super-show to find out which cache set it belongs to. Nothing was changed.", v1.FailExistsVolume},
+	{"Not enough buckets", "The cache device is too small for bcache.",
+		"Increase BCache/Size or decrease BCache/Bucketsize.", v1.FailInvalidProp},
+	{"non-bcache superblock", "A device for bcache already contains other data.",
+		"Run wipefs to identify the data. Nothing was changed.", v1.FailExistsVolume},
+	{"Already a bcache device", "A device for bcache already has a bcache superblock.",
+		"Run bcache-super-show to find out which cache set it belongs to. Nothing was changed.", v1.FailExistsVolume},
 	{"resource busy", "A device for bcache is in use.", "Run lsblk to find out what is using it.", v1.FailInUse},
 }
 
@@ -200,12 +206,14 @@ func (Layer) Explain(c hostio.Cmd, r hostio.Result) error {
 	output := strings.TrimSpace(string(r.Stderr) + "\n" + string(r.Stdout))
 	for _, k := range knownErrors {
 		if strings.Contains(output, k.match) {
-			return apierror.New(k.code, "%s", k.message).Because("%s reported: %s", c.Argv[0], strings.ReplaceAll(output, "\n", "; ")).Fix("%s", k.fix)
+			return apierror.New(k.code, "%s", k.message).
+				Because("%s reported: %s", c.Argv[0], strings.ReplaceAll(output, "\n", "; ")).Fix("%s", k.fix)
 		}
 	}
 	if c.Argv[0] == "tee" && strings.Contains(output, "Invalid argument") {
 		return apierror.New(v1.FailUnknownError, "The kernel rejected a bcache request.").
-			Because("%s reported: %s", c, strings.ReplaceAll(output, "\n", "; ")).Fix("See the kernel log (dmesg) for the reason.")
+			Because("%s reported: %s", c, strings.ReplaceAll(output, "\n", "; ")).
+			Fix("See the kernel log (dmesg) for the reason.")
 	}
 	return nil
 }

@@ -38,15 +38,28 @@ func newFixture(t *testing.T) *fixture {
 	b := simhost.NewBcache(m)
 	m.AddDisk(slow, "s", (sizeKiB+8)<<10)
 	m.AddDisk(fast, "f", 1<<30)
-	return &fixture{t: t, m: m, b: b, props: map[string]string{"BCache/Writeback": "True"}, lowerKiB: sizeKiB + 8, uuid: "u-0"}
+	return &fixture{
+		t:        t,
+		m:        m,
+		b:        b,
+		props:    map[string]string{"BCache/Writeback": "True"},
+		lowerKiB: sizeKiB + 8,
+		uuid:     "u-0",
+	}
 }
 
 func (b *fixture) input(down, mayCreate bool) layer.Input {
 	v := link.Volume{Number: 0, UUID: b.uuid, SizeKiB: b.lowerKiB - 8, Props: b.props, Delete: b.deleting}
 	lower := layer.Device{Path: slow, SizeKiB: b.lowerKiB, Present: true, ZeroFilled: true,
 		Parts: map[string]layer.Device{".bcache": {Path: fast, SizeKiB: 1 << 20, Present: true}}}
-	return layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, EntireResource: down,
-		Lower: map[int]layer.Device{0: lower}, MayCreate: map[int]bool{0: mayCreate}}
+	return layer.Input{
+		Resource:       &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}},
+		Volumes:        []link.Volume{v},
+		Down:           down,
+		EntireResource: down,
+		Lower:          map[int]layer.Device{0: lower},
+		MayCreate:      map[int]bool{0: mayCreate},
+	}
 }
 
 func planOnce(h hostio.Host, in layer.Input) (layer.Output, error) {
@@ -104,7 +117,12 @@ func TestUpWriteDown(t *testing.T) {
 // TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
 // layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
-	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.UnknownOutcome} {
+	for name, kind := range map[string]simhost.Kind{
+		"crash":   simhost.Crash,
+		"power":   simhost.Power,
+		"hang":    simhost.Hang,
+		"unknown": simhost.UnknownOutcome,
+	} {
 		for n := range 8 {
 			b := newFixture(t)
 			b.b.Udev = n%2 == 1
@@ -236,8 +254,14 @@ func TestCacheMode(t *testing.T) {
 // TestCommands checks the exact command lines.
 func TestCommands(t *testing.T) {
 	b := newFixture(t)
-	b.props = map[string]string{"BCache/Writeback": "True", "BCache/Discard": "True", "BCache/CacheReplacementPolicy": "fifo",
-		"BCache/Blocksize": "4096", "BCache/Bucketsize": "1048576", "BCache/DataOffset": "32"}
+	b.props = map[string]string{
+		"BCache/Writeback":              "True",
+		"BCache/Discard":                "True",
+		"BCache/CacheReplacementPolicy": "fifo",
+		"BCache/Blocksize":              "4096",
+		"BCache/Bucketsize":             "1048576",
+		"BCache/DataOffset":             "32",
+	}
 	const set = "8e4eba16-4856-5173-bb17-bad6fcacd270"
 	var got []string
 	record := func(in layer.Input) {
@@ -255,7 +279,8 @@ func TestCommands(t *testing.T) {
 	record(b.input(true, false))
 	want := []string{
 		"modprobe bcache",
-		"make-bcache --cset-uuid " + set + " --block 4096 --bucket 1048576 --discard --cache_replacement_policy=fifo -C /dev/vdc",
+		"make-bcache --cset-uuid " + set +
+			" --block 4096 --bucket 1048576 --discard --cache_replacement_policy=fifo -C /dev/vdc",
 		"make-bcache --cset-uuid " + set + " --block 4096 --bucket 1048576 --data-offset 32 --writeback -B /dev/vdb",
 		"tee /sys/fs/bcache/register_quiet",
 		"tee /sys/fs/bcache/register_quiet",
@@ -271,8 +296,12 @@ func TestCommands(t *testing.T) {
 
 // TestBadProperties checks that the error names the invalid property.
 func TestBadProperties(t *testing.T) {
-	for key, value := range map[string]string{"BCache/Blocksize": "1000", "BCache/Bucketsize": "1", "BCache/DataOffset": "9",
-		"BCache/CacheReplacementPolicy": "random"} {
+	for key, value := range map[string]string{
+		"BCache/Blocksize":              "1000",
+		"BCache/Bucketsize":             "1",
+		"BCache/DataOffset":             "9",
+		"BCache/CacheReplacementPolicy": "random",
+	} {
 		b := newFixture(t)
 		b.props = map[string]string{key: value}
 		_, err := b.settle(b.m, b.input(false, true))
@@ -294,7 +323,8 @@ func TestSizes(t *testing.T) {
 				t.Fatal(err)
 			}
 			if upper, err := l.UpperKiB(&link.Resource{}, v, lower); err != nil || upper < want || upper > want+3 {
-				t.Errorf("%v: %d KiB need a lower device of %d KiB, of which %d are usable (%v)", props, want, lower, upper, err)
+				t.Errorf("%v: %d KiB need a lower device of %d KiB, of which %d are usable (%v)",
+					props, want, lower, upper, err)
 			}
 		}
 		if _, err := l.UpperKiB(&link.Resource{Name: "r"}, v, 8); err == nil {
@@ -319,7 +349,8 @@ func TestSupport(t *testing.T) {
 	b.m.Uninstall("modprobe")
 	b.m.Uninstall("make-bcache")
 	s := bcache.New().Support(context.Background(), b.m)
-	if got := strings.Join(s.Reasons, "; "); !strings.Contains(got, "bcache-tools") || !strings.Contains(got, "module bcache") {
+	if got := strings.Join(s.Reasons, "; "); !strings.Contains(got, "bcache-tools") ||
+		!strings.Contains(got, "module bcache") {
 		t.Errorf("reasons: %s", got)
 	}
 }

@@ -25,8 +25,12 @@ func (Layer) Plan(in layer.Input) (layer.Output, error) {
 	if !ok {
 		return layer.Output{}, fmt.Errorf("cannot plan the BCACHE layer without a scan result")
 	}
-	p := &planner{in: in, scanned: s, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
-		Released: map[int]bool{}, Created: map[int]bool{}}}
+	p := &planner{
+		in:      in,
+		scanned: s,
+		out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
+			Released: map[int]bool{}, Created: map[int]bool{}},
+	}
 	p.superblocks, _ = in.Probed.(map[int]superblocks)
 	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
 		set := s.sets[cacheSetUUID(v)]
@@ -61,7 +65,8 @@ func (p *planner) wait(format string, args ...any) {
 }
 
 func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Error {
-	return apierror.New(v1.FailInvalidResourceState, "Cannot use the BCACHE layer of volume %d of resource '%s'.", v.Number, p.in.Resource.Name).
+	return apierror.New(v1.FailInvalidResourceState, "Cannot use the BCACHE layer of volume %d of resource '%s'.",
+		v.Number, p.in.Resource.Name).
 		Because(format, args...).Ref("RscDfn", p.in.Resource.Name)
 }
 
@@ -73,7 +78,7 @@ func (p *planner) up(v *link.Volume) error {
 		return p.updateRunning(v, set.backing, lower)
 	}
 	part := lower.Parts[suffix]
-	planned := lower.Planned || p.in.Preview && part.Planned
+	planned := lower.Planned || (p.in.Preview && part.Planned)
 	switch {
 	case planned:
 	case !lower.Present:
@@ -85,7 +90,8 @@ func (p *planner) up(v *link.Volume) error {
 	}
 	supers, probed := p.superblocks[v.Number]
 	if !probed && !planned {
-		return p.stateError(v, "its superblocks have not been read").Fix("No action is needed. The satellite retries automatically.")
+		return p.stateError(v, "its superblocks have not been read").
+			Fix("No action is needed. The satellite retries automatically.")
 	}
 	if !p.scanned.loaded {
 		p.step(v, provider.EffectAttach, "load the bcache kernel module", "", "modprobe", "bcache")
@@ -99,9 +105,11 @@ func (p *planner) up(v *link.Volume) error {
 	// register_quiet succeeds even if udev has just registered the device.
 	const register = setDir + "/register_quiet"
 	if set == nil {
-		p.writeSysfs(v, provider.EffectAttach, fmt.Sprintf("register the cache device of volume %d", v.Number), register, part.Path)
+		p.writeSysfs(v, provider.EffectAttach, fmt.Sprintf("register the cache device of volume %d", v.Number),
+			register, part.Path)
 	}
-	p.writeSysfs(v, provider.EffectAttach, fmt.Sprintf("register the backing device of volume %d", v.Number), register, lower.Path)
+	p.writeSysfs(v, provider.EffectAttach, fmt.Sprintf("register the backing device of volume %d", v.Number),
+		register, lower.Path)
 	return nil
 }
 
@@ -115,8 +123,11 @@ func (p *planner) writeSuperblocks(v *link.Volume, head superblocks, registered 
 	}
 	switch {
 	case needCache && (!needData || !p.in.MayCreate[v.Number]):
-		return p.stateError(v, "its cache device %s has lost its superblock and may have held data that was not written back", lower.Parts[suffix].Path).
-			Fix("Find out what overwrote the cache. If the data is really lost, delete the resource on this node and recreate it.")
+		return p.stateError(v,
+			"its cache device %s has lost its superblock and may have held data that was not written back",
+			lower.Parts[suffix].Path).
+			Fix("Find out what overwrote the cache. If the data is really lost, " +
+				"delete the resource on this node and recreate it.")
 	case needData && !p.in.MayCreate[v.Number]:
 		return p.stateError(v, "device %s no longer has the superblock of this volume", lower.Path).
 			Fix("Nothing was changed. Restore the device, or delete the resource on this node and recreate it.")
@@ -135,7 +146,8 @@ func (p *planner) writeSuperblocks(v *link.Volume, head superblocks, registered 
 			zero := devmapper.ZeroHeader(d.path, superSector)
 			p.out.Steps = append(p.out.Steps, layer.Step{Step: zero, Volume: v.Number})
 		}
-		s := p.step(v, provider.EffectCreate, "write the bcache superblock to the new device "+d.path, "", append(slices.Clone(d.argv), d.path)...)
+		s := p.step(v, provider.EffectCreate, "write the bcache superblock to the new device "+d.path, "",
+			append(slices.Clone(d.argv), d.path)...)
 		s.Destructive = true
 	}
 	return nil
@@ -148,16 +160,31 @@ func (p *planner) updateRunning(v *link.Volume, s *backingDevice, lower layer.De
 		return s.err
 	}
 	dev := "/dev/" + s.device
-	rep := link.LayerReport{Layer: v1.LayerTypeBcache, DevicePath: dev, BackingPath: lower.Path, AllocatedKiB: lower.AllocatedKiB,
-		UsableKiB: s.sectors / 2, DiskState: "Created"}
-	d := layer.Device{Path: dev, SizeKiB: s.sectors / 2, Present: true, Open: s.busy != "", Parts: lower.Parts, Thin: lower.Thin,
-		ZeroFilled: lower.ZeroFilled && lower.Parts[suffix].ZeroFilled, AllocatedKiB: lower.AllocatedKiB}
+	rep := link.LayerReport{
+		Layer:        v1.LayerTypeBcache,
+		DevicePath:   dev,
+		BackingPath:  lower.Path,
+		AllocatedKiB: lower.AllocatedKiB,
+		UsableKiB:    s.sectors / 2,
+		DiskState:    "Created",
+	}
+	d := layer.Device{
+		Path:         dev,
+		SizeKiB:      s.sectors / 2,
+		Present:      true,
+		Open:         s.busy != "",
+		Parts:        lower.Parts,
+		Thin:         lower.Thin,
+		ZeroFilled:   lower.ZeroFilled && lower.Parts[suffix].ZeroFilled,
+		AllocatedKiB: lower.AllocatedKiB,
+	}
 	if s.state == stateInconsistent {
 		rep.DiskState = "Failed"
 	}
 	p.out.Volumes[v.Number], p.out.Devices[v.Number] = rep, d
 	if s.state == stateInconsistent {
-		return p.stateError(v, "the kernel marked it inconsistent because the backing device was written to without its cache").
+		return p.stateError(v,
+			"the kernel marked it inconsistent because the backing device was written to without its cache").
 			Fix("See the kernel log (dmesg). The device was left unchanged.")
 	}
 	if lower.Present {
@@ -170,8 +197,10 @@ func (p *planner) updateRunning(v *link.Volume, s *backingDevice, lower layer.De
 		}
 	}
 	if s.percent == "0" {
-		p.writeSysfs(v, provider.EffectModify, "restore the default writeback settings", s.dir+"/writeback_delay", defaultWritebackDelay)
-		p.writeSysfs(v, provider.EffectModify, "restore the default writeback settings", s.dir+"/writeback_percent", defaultWritebackPercent)
+		p.writeSysfs(v, provider.EffectModify, "restore the default writeback settings", s.dir+"/writeback_delay",
+			defaultWritebackDelay)
+		p.writeSysfs(v, provider.EffectModify, "restore the default writeback settings", s.dir+"/writeback_percent",
+			defaultWritebackPercent)
 	}
 	if want := cacheMode(v); s.mode != want {
 		p.writeSysfs(v, provider.EffectModify, "change the cache mode", s.dir+"/cache_mode", want)
@@ -185,14 +214,17 @@ const stateInconsistent = "inconsistent"
 // grow stops the device so that it is restarted with its new size. bcache cannot resize a running device.
 func (p *planner) grow(v *link.Volume, s *backingDevice, kib int64) error {
 	if s.busy != "" {
-		return apierror.New(v1.FailInUse, "Volume %d of resource '%s' cannot grow while it is in use on this node.", v.Number, p.in.Resource.Name).
+		return apierror.New(v1.FailInUse, "Volume %d of resource '%s' cannot grow while it is in use on this node.",
+			v.Number, p.in.Resource.Name).
 			Because("bcache picks up a new size only when the device is restarted, and %s", s.busy).
-			Fix("Unmount it or stop whatever uses it, including DRBD on top of it. The resize then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
+			Fix("Unmount it or stop whatever uses it, including DRBD on top of it. "+
+				"The resize then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
 	}
 	d := p.out.Devices[v.Number]
 	d.Present = false
 	p.out.Devices[v.Number] = d
-	p.writeSysfs(v, provider.EffectModify, fmt.Sprintf("stop %s to restart it with %d KiB", s.device, kib), s.dir+"/stop", "1")
+	p.writeSysfs(v, provider.EffectModify, fmt.Sprintf("stop %s to restart it with %d KiB", s.device, kib),
+		s.dir+"/stop", "1")
 	return nil
 }
 
@@ -202,22 +234,25 @@ func (p *planner) down(v *link.Volume) error {
 	set := p.scanned.sets[name]
 	if set == nil {
 		if orphan := p.superblocks[v.Number].orphanDir; orphan != "" {
-			p.writeSysfs(v, provider.EffectDetach, "stop the backing device, whose cache is missing", orphan+"/stop", "1")
+			p.writeSysfs(v, provider.EffectDetach, "stop the backing device, whose cache is missing",
+				orphan+"/stop", "1")
 			return nil
 		}
 		p.out.Released[v.Number] = true
 		return nil
 	}
 	if set.backing != nil {
-		if done, err := p.drain(v, set.backing); err != nil || !done && !p.in.Preview {
+		if done, err := p.drain(v, set.backing); err != nil || (!done && !p.in.Preview) {
 			return err
 		}
-		p.writeSysfs(v, provider.EffectDetach, "stop the bcache device "+set.backing.device, set.backing.dir+"/stop", "1")
+		p.writeSysfs(v, provider.EffectDetach, "stop the bcache device "+set.backing.device,
+			set.backing.dir+"/stop", "1")
 		if !p.in.Preview {
 			return nil
 		}
 	}
-	p.writeSysfs(v, provider.EffectDetach, fmt.Sprintf("stop the cache of volume %d", v.Number), setDir+"/"+name+"/stop", "1")
+	p.writeSysfs(v, provider.EffectDetach, fmt.Sprintf("stop the cache of volume %d", v.Number),
+		setDir+"/"+name+"/stop", "1")
 	return nil
 }
 
@@ -227,15 +262,20 @@ func (p *planner) drain(v *link.Volume, s *backingDevice) (bool, error) {
 		return false, s.err
 	}
 	if s.busy != "" && !p.in.Preview {
-		return false, apierror.New(v1.FailInUse, "Cannot take down volume %d of resource '%s' because it is in use on this node.", v.Number, p.in.Resource.Name).
-			Because("/dev/%s: %s", s.device, s.busy).Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
+		return false, apierror.New(v1.FailInUse,
+			"Cannot take down volume %d of resource '%s' because it is in use on this node.",
+			v.Number, p.in.Resource.Name).
+			Because("/dev/%s: %s", s.device, s.busy).
+			Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").
+			Ref("RscDfn", p.in.Resource.Name)
 	}
 	beingRemoved := layer.GoalOf(p.in.Resource, v).RemovesStorage()
 	switch {
 	case s.state == "clean", s.state == stateInconsistent && beingRemoved:
 		return true, nil
 	case s.state == stateInconsistent:
-		return false, p.stateError(v, "the kernel marked it inconsistent, and its cache may hold data that was not written back").
+		return false, p.stateError(v,
+			"the kernel marked it inconsistent, and its cache may hold data that was not written back").
 			Fix("See the kernel log (dmesg). Nothing is removed while data loss cannot be ruled out.")
 	case s.mode == "writeback" || s.percent != "0":
 		const why = "write back the cache"

@@ -120,9 +120,17 @@ func readAttributes(ctx context.Context, h hostio.Host, dirs []string) (map[stri
 	return out, nil
 }
 
-func parseBackingDevice(ctx context.Context, h hostio.Host, dir string, values map[string][]string, mounts []string) (*backingDevice, error) {
+func parseBackingDevice(
+	ctx context.Context, h hostio.Host, dir string, values map[string][]string, mounts []string,
+) (*backingDevice, error) {
 	get := func(file string) string { return strings.Join(values[dir+"/"+file], "\n") }
-	out := &backingDevice{dir: dir, state: get("state"), mode: selectedMode(get("cache_mode")), percent: get("writeback_percent"), dirty: get("dirty_data")}
+	out := &backingDevice{
+		dir:     dir,
+		state:   get("state"),
+		mode:    selectedMode(get("cache_mode")),
+		percent: get("writeback_percent"),
+		dirty:   get("dirty_data"),
+	}
 	var err error
 	if out.sectors, err = strconv.ParseInt(get("dev/size"), 10, 64); err != nil || out.sectors < 0 {
 		out.err = provider.UnparsableError("cat "+dir+"/dev/size", "the bcache device")

@@ -120,7 +120,9 @@ func blockSectors(props map[string]string) (int64, error) {
 		return 0, err
 	}
 	if n < minBlockSectors || n > maxBlockSectors || n%minBlockSectors != 0 {
-		return 0, devmapper.BadProperty(keyBlock, props[keyBlock], fmt.Sprintf("a number of 512-byte sectors that is a multiple of %d from %d to %d", minBlockSectors, minBlockSectors, maxBlockSectors))
+		return 0, devmapper.BadProperty(keyBlock, props[keyBlock],
+			fmt.Sprintf("a number of 512-byte sectors that is a multiple of %d from %d to %d",
+				minBlockSectors, minBlockSectors, maxBlockSectors))
 	}
 	return n, nil
 }
@@ -143,7 +145,8 @@ func table(v *link.Volume, lower layer.Device) (string, error) {
 	if mode == "" {
 		mode = "writethrough"
 	}
-	fields := []string{lower.Parts[suffixMeta].Path, lower.Parts[suffixCache].Path, lower.Path, strconv.FormatInt(block, 10)}
+	fields := []string{lower.Parts[suffixMeta].Path, lower.Parts[suffixCache].Path, lower.Path,
+		strconv.FormatInt(block, 10)}
 	for key, word := range map[string]string{keyMode: mode, keyPolicy: policy(v.Props)} {
 		if !toolopt.IsKeyword(word) {
 			return "", devmapper.BadProperty(key, word, "a single word, such as writethrough or smq")
@@ -175,8 +178,9 @@ func propertyArgs(props map[string]string, prefix string, withValues bool) ([]st
 	slices.Sort(names)
 	for _, n := range names {
 		value := props[prefix+n]
-		if !toolopt.IsKeyword(n) || withValues && !toolopt.IsKeyword(value) {
-			return nil, devmapper.BadProperty(prefix+n, value, "an integer; the name must be a single word of lowercase letters, digits and '_'")
+		if !toolopt.IsKeyword(n) || (withValues && !toolopt.IsKeyword(value)) {
+			return nil, devmapper.BadProperty(prefix+n, value,
+				"an integer; the name must be a single word of lowercase letters, digits and '_'")
 		}
 		if out = append(out, n); withValues {
 			out = append(out, value)
@@ -236,10 +240,12 @@ func drain(d devmapper.Device) (devmapper.DrainState, error) {
 	}
 	at, ok := policyIndex(d.Table)
 	if !ok {
-		return devmapper.DrainState{}, fmt.Errorf("cannot parse the table of %s: '%s'", d.Name, strings.Join(d.Table, " "))
+		return devmapper.DrainState{}, fmt.Errorf("cannot parse the table of %s: '%s'",
+			d.Name, strings.Join(d.Table, " "))
 	}
 	if d.Table[at] == cleaner {
-		return devmapper.DrainState{Waiting: fmt.Sprintf("%d blocks of cache %s still have to be written back.", dirty, d.Name)}, nil
+		return devmapper.DrainState{Waiting: fmt.Sprintf("%d blocks of cache %s still have to be written back.",
+			dirty, d.Name)}, nil
 	}
 	fields := append(slices.Clone(d.Table[:at]), cleaner, "0")
 	table := fmt.Sprintf("0 %d cache %s", d.Sectors, strings.Join(fields, " "))

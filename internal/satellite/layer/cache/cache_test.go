@@ -10,18 +10,27 @@ import (
 )
 
 func TestTable(t *testing.T) {
-	lower := layer.Device{Path: "/dev/slow", Parts: map[string]layer.Device{suffixMeta: {Path: "/dev/meta"}, suffixCache: {Path: "/dev/fast"}}}
+	lower := layer.Device{
+		Path:  "/dev/slow",
+		Parts: map[string]layer.Device{suffixMeta: {Path: "/dev/meta"}, suffixCache: {Path: "/dev/fast"}},
+	}
 	for want, props := range map[string]map[string]string{
 		"/dev/meta /dev/fast /dev/slow 4096 1 writethrough smq 0": nil,
-		"/dev/meta /dev/fast /dev/slow 64 2 writeback metadata2 mq 2 migration_threshold 4096": {keyMode: "writeback", keyBlock: "64", keyPolicy: "mq",
-			"Cache/Features/metadata2": "", "Cache/Policy/migration_threshold": "4096"},
+		"/dev/meta /dev/fast /dev/slow 64 2 writeback metadata2 mq 2 migration_threshold 4096": {
+			keyMode:                            "writeback",
+			keyBlock:                           "64",
+			keyPolicy:                          "mq",
+			"Cache/Features/metadata2":         "",
+			"Cache/Policy/migration_threshold": "4096",
+		},
 	} {
 		if got, err := table(&link.Volume{Props: props}, lower); got != want || err != nil {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
 	for _, bad := range []string{"63", "65", "2097216", "big"} {
-		if _, err := table(&link.Volume{Props: map[string]string{keyBlock: bad}}, lower); err == nil || !strings.Contains(err.Error(), keyBlock) {
+		if _, err := table(&link.Volume{Props: map[string]string{keyBlock: bad}}, lower); err == nil ||
+			!strings.Contains(err.Error(), keyBlock) {
 			t.Errorf("block size %s: error %v does not name the property", bad, err)
 		}
 	}
@@ -31,7 +40,10 @@ func TestTable(t *testing.T) {
 // metadata.
 func TestMetadataIsLargeEnough(t *testing.T) {
 	const cacheKiB = 1 << 30
-	parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{"Cache/Cachesize": "1073741824", keyBlock: "64"}}, cacheKiB)
+	parts, err := New().Parts(nil, &link.Volume{Props: map[string]string{
+		"Cache/Cachesize": "1073741824",
+		keyBlock:          "64",
+	}}, cacheKiB)
 	if err != nil || len(parts) != 2 {
 		t.Fatalf("%+v, %v", parts, err)
 	}
@@ -44,8 +56,13 @@ func TestMetadataIsLargeEnough(t *testing.T) {
 // a reason to remove the device.
 func TestDrain(t *testing.T) {
 	status := func(dirty, policy string) devmapper.Device {
-		return devmapper.Device{Name: "c", Sectors: 8, Table: strings.Fields("1:1 1:2 1:3 4096 1 writeback " + policy + " 0"),
-			Status: strings.Fields("8 30/3072 4096 2/20 1 2 3 4 0 2 " + dirty + " 1 writeback 2 migration_threshold 2048 " + policy + " 0 rw -")}
+		return devmapper.Device{
+			Name:    "c",
+			Sectors: 8,
+			Table:   strings.Fields("1:1 1:2 1:3 4096 1 writeback " + policy + " 0"),
+			Status: strings.Fields("8 30/3072 4096 2/20 1 2 3 4 0 2 " + dirty +
+				" 1 writeback 2 migration_threshold 2048 " + policy + " 0 rw -"),
+		}
 	}
 	for name, c := range map[string]struct {
 		d       devmapper.Device

@@ -50,7 +50,8 @@ type Device struct {
 // It runs three commands.
 func Scan(ctx context.Context, h hostio.Host, target string) (map[string]Device, error) {
 	out := map[string]Device{}
-	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "name,uuid,open,suspended"))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|",
+		"-o", "name,uuid,open,suspended"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list device-mapper devices: %w", err)
 	}
@@ -65,7 +66,9 @@ func Scan(ctx context.Context, h hostio.Host, target string) (map[string]Device,
 		}
 		out[f[0]] = Device{Name: f[0], UUID: f[1], Open: open, Suspended: strings.EqualFold(f[3], "Suspended")}
 	}
-	if err := readDetails(ctx, h, out, target, func(d *Device, sectors int64, fields []string) { d.Sectors, d.Table = sectors, fields },
+	if err := readDetails(ctx, h, out, target, func(d *Device, sectors int64, fields []string) {
+		d.Sectors, d.Table = sectors, fields
+	},
 		"dmsetup", "table", "--target", target); err != nil {
 		return nil, err
 	}
@@ -75,7 +78,10 @@ func Scan(ctx context.Context, h hostio.Host, target string) (map[string]Device,
 }
 
 // readDetails runs a dmsetup command and parses lines such as "name: 0 2048 cache ...".
-func readDetails(ctx context.Context, h hostio.Host, out map[string]Device, target string, put func(*Device, int64, []string), argv ...string) error {
+func readDetails(
+	ctx context.Context, h hostio.Host, out map[string]Device, target string, put func(*Device, int64, []string),
+	argv ...string,
+) error {
 	r, err := hostio.RunChecked(ctx, h, hostio.Command(argv...))
 	if err != nil {
 		return fmt.Errorf("cannot read the state of %s devices: %w", target, err)
@@ -120,7 +126,8 @@ func ReadHeader(ctx context.Context, h hostio.Host, path string, sector int64) (
 // ZeroHeader returns a step that clears 4 KiB of a new device, starting at sector, which must be aligned to 4
 // KiB.
 func ZeroHeader(path string, sector int64) provider.Step {
-	argv := []string{"dd", "if=/dev/zero", "of=" + path, "bs=" + strconv.Itoa(blockBytes), "count=1", "oflag=direct", "conv=notrunc,fsync", "status=none"}
+	argv := []string{"dd", "if=/dev/zero", "of=" + path, "bs=" + strconv.Itoa(blockBytes), "count=1", "oflag=direct",
+		"conv=notrunc,fsync", "status=none"}
 	if sector > 0 {
 		argv = append(argv, "seek="+strconv.FormatInt(sector/8, 10))
 	}

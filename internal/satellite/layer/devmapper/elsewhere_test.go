@@ -105,8 +105,13 @@ func TestBrokenCacheIsKept(t *testing.T) {
 	for _, elsewhere := range []bool{false, true} {
 		in := b.deleteKeepingRemoteData()
 		in.Volumes[0].DataElsewhere = elsewhere
-		in.Observed = map[string]devmapper.Device{"linstor_writecache_r_00000": {Name: "linstor_writecache_r_00000", UUID: "HOLDFAST-WRITECACHE-u-0",
-			Sectors: 1 << 20, Table: []string{"s", "/dev/vdb", "/dev/vdc", "4096", "0"}, Status: []string{"5", "1000", "900", "0"}}}
+		in.Observed = map[string]devmapper.Device{"linstor_writecache_r_00000": {
+			Name:    "linstor_writecache_r_00000",
+			UUID:    "HOLDFAST-WRITECACHE-u-0",
+			Sectors: 1 << 20,
+			Table:   []string{"s", "/dev/vdb", "/dev/vdc", "4096", "0"},
+			Status:  []string{"5", "1000", "900", "0"},
+		}}
 		out, err := writecache.New().Plan(in)
 		if !elsewhere && (err != nil || len(out.Steps) != 1) {
 			t.Errorf("want a single removal step if the data is destroyed: %v, %v", out.Steps, err)

@@ -15,11 +15,18 @@ var knownErrors = []struct {
 	message string
 	fix     string
 }{
-	{"Device or resource busy", v1.FailInUse, "The cached device or one of the devices below it is in use.", "Unmount it or stop the processes that use it."},
-	{"unknown target type", v1.FailSatelliteDoesNotSupportLayer, "The kernel does not support the device-mapper target of the cache.", "Load its module with modprobe, or install the kernel package that contains it."},
-	{"Invalid argument", v1.FailInvalidProp, "The kernel rejected the cache options.", "See the kernel log (dmesg) for the reason, and check the cache properties."},
+	{"Device or resource busy", v1.FailInUse, "The cached device or one of the devices below it is in use.",
+		"Unmount it or stop the processes that use it."},
+	{
+		"unknown target type", v1.FailSatelliteDoesNotSupportLayer,
+		"The kernel does not support the device-mapper target of the cache.",
+		"Load its module with modprobe, or install the kernel package that contains it.",
+	},
+	{"Invalid argument", v1.FailInvalidProp, "The kernel rejected the cache options.",
+		"See the kernel log (dmesg) for the reason, and check the cache properties."},
 	{"No space left", v1.FailNotEnoughFreeSpace, "The cache metadata device is too small.", "Increase its size."},
-	{"Input/output error", v1.FailUnknownError, "A device below the cache cannot be read or written.", "See the kernel log (dmesg)."},
+	{"Input/output error", v1.FailUnknownError, "A device below the cache cannot be read or written.",
+		"See the kernel log (dmesg)."},
 }
 
 // Explain converts the error output of dmsetup into an error for the user. It returns nil if it does not
@@ -31,7 +38,8 @@ func (k *Kind) Explain(c hostio.Cmd, r hostio.Result) error {
 	output := strings.TrimSpace(string(r.Stderr))
 	for _, known := range knownErrors {
 		if strings.Contains(output, known.match) {
-			return apierror.New(known.code, "%s", known.message).Because("dmsetup reported: %s", strings.ReplaceAll(output, "\n", "; ")).Fix("%s", known.fix)
+			return apierror.New(known.code, "%s", known.message).
+				Because("dmsetup reported: %s", strings.ReplaceAll(output, "\n", "; ")).Fix("%s", known.fix)
 		}
 	}
 	return nil

@@ -37,11 +37,13 @@ type fixture struct {
 func fixtures() map[string]func(t *testing.T) *fixture {
 	return map[string]func(t *testing.T) *fixture{
 		"writecache": func(t *testing.T) *fixture {
-			return newFixture(t, writecache.New(), "/dev/mapper/linstor_writecache_r_00000", map[string]string{"Writecache/Size": "1%"},
+			return newFixture(t, writecache.New(), "/dev/mapper/linstor_writecache_r_00000",
+				map[string]string{"Writecache/Size": "1%"},
 				map[string]string{".cache": "/dev/vdc"})
 		},
 		"cache": func(t *testing.T) *fixture {
-			return newFixture(t, cache.New(), "/dev/mapper/linstor_cache_r_00000", map[string]string{"Cache/OpMode": "writeback"},
+			return newFixture(t, cache.New(), "/dev/mapper/linstor_cache_r_00000",
+				map[string]string{"Cache/OpMode": "writeback"},
 				map[string]string{".dmcache_meta": "/dev/vdc", ".dmcache_cache": "/dev/vdd"})
 		},
 	}
@@ -59,11 +61,22 @@ func newFixture(t *testing.T, l layer.Layer, top string, props, suffixes map[str
 
 func (b *fixture) input(down, mayCreate bool) layer.Input {
 	v := link.Volume{Number: 0, UUID: "u-0", SizeKiB: b.lowerKiB, Props: b.props, Delete: b.deleting}
-	in := layer.Input{Resource: &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}}, Volumes: []link.Volume{v}, Down: down, EntireResource: down}
+	in := layer.Input{
+		Resource:       &link.Resource{Name: "r", UUID: "u", Volumes: []link.Volume{v}},
+		Volumes:        []link.Volume{v},
+		Down:           down,
+		EntireResource: down,
+	}
 	if down {
 		return in
 	}
-	lower := layer.Device{Path: "/dev/vdb", SizeKiB: b.lowerKiB, Present: true, ZeroFilled: true, Parts: map[string]layer.Device{}}
+	lower := layer.Device{
+		Path:       "/dev/vdb",
+		SizeKiB:    b.lowerKiB,
+		Present:    true,
+		ZeroFilled: true,
+		Parts:      map[string]layer.Device{},
+	}
 	for s, p := range b.suffixes {
 		lower.Parts[s] = layer.Device{Path: p, SizeKiB: 1 << 20, Present: true}
 	}
@@ -124,7 +137,12 @@ func TestUpWriteDown(t *testing.T) {
 // TestCrashAtEveryStep checks that, after a crash or power loss at any step, no written data is lost and the
 // layer reaches the desired state.
 func TestCrashAtEveryStep(t *testing.T) {
-	for name, kind := range map[string]simhost.Kind{"crash": simhost.Crash, "power": simhost.Power, "hang": simhost.Hang, "unknown": simhost.UnknownOutcome} {
+	for name, kind := range map[string]simhost.Kind{
+		"crash":   simhost.Crash,
+		"power":   simhost.Power,
+		"hang":    simhost.Hang,
+		"unknown": simhost.UnknownOutcome,
+	} {
 		forEachLayer(t, func(t *testing.T, fresh *fixture) {
 			for n := range 6 {
 				b := fixtures()[strings.Split(fresh.top, "_")[1]](t)
@@ -241,13 +259,16 @@ func TestGrow(t *testing.T) {
 func TestCommands(t *testing.T) {
 	want := map[string][]string{
 		"writecache": {
-			"dmsetup create linstor_writecache_r_00000 --uuid HOLDFAST-WRITECACHE-u-0 --table '0 1048576 writecache s /dev/vdb /dev/vdc 4096 0'",
+			"dmsetup create linstor_writecache_r_00000 --uuid HOLDFAST-WRITECACHE-u-0 --table '0 1048576 writecache " +
+				"s /dev/vdb /dev/vdc 4096 0'",
 			"dmsetup message linstor_writecache_r_00000 0 flush",
 			"dmsetup remove --retry linstor_writecache_r_00000",
 		},
 		"cache": {
-			"dmsetup create linstor_cache_r_00000 --uuid HOLDFAST-CACHE-u-0 --table '0 1048576 cache /dev/vdc /dev/vdd /dev/vdb 4096 1 writeback smq 0'",
-			"dmsetup load linstor_cache_r_00000 --table '0 1048576 cache /dev/vdc /dev/vdd /dev/vdb 4096 1 writeback cleaner 0'",
+			"dmsetup create linstor_cache_r_00000 --uuid HOLDFAST-CACHE-u-0 --table '0 1048576 cache /dev/vdc " +
+				"/dev/vdd /dev/vdb 4096 1 writeback smq 0'",
+			"dmsetup load linstor_cache_r_00000 --table '0 1048576 cache /dev/vdc /dev/vdd /dev/vdb 4096 1 " +
+				"writeback cleaner 0'",
 			"dmsetup resume linstor_cache_r_00000",
 		},
 	}
@@ -281,7 +302,8 @@ func TestSupport(t *testing.T) {
 		b.m.Uninstall("modprobe")
 		b.m.Uninstall("dmsetup")
 		s := b.l.Support(context.Background(), b.m)
-		if got := strings.Join(s.Reasons, "; "); !strings.Contains(got, "dmsetup") || !strings.Contains(got, "module dm-") {
+		if got := strings.Join(s.Reasons, "; "); !strings.Contains(got, "dmsetup") ||
+			!strings.Contains(got, "module dm-") {
 			t.Errorf("reasons: %s", got)
 		}
 	})

@@ -24,7 +24,8 @@ func PartKiB(props map[string]string, key, fallback string, volumeKiB, minKiB in
 	if value == "" {
 		return 0, apierror.New(v1.FailMissingProps, "The property '%s' is not set.", key).
 			Because("the layer needs the size of the device").
-			Fix("Set it, for example with 'controller set-property %s 5%%', or on a resource or volume definition.", key)
+			Fix("Set it, for example with 'controller set-property %s 5%%', or on a resource or volume definition.",
+				key)
 	}
 	number, percent := strings.CutSuffix(value, "%")
 	n, err := strconv.ParseFloat(number, 64)
@@ -32,10 +33,11 @@ func PartKiB(props map[string]string, key, fallback string, volumeKiB, minKiB in
 	if percent {
 		kib = math.Ceil(float64(volumeKiB) * n / 100)
 	}
-	tooLarge := percent && n > 100 || kib > 1<<50
+	tooLarge := (percent && n > 100) || kib > 1<<50
 	// Unlike n <= 0, !(n > 0) also rejects NaN.
 	if err != nil || !(n > 0) || tooLarge {
-		return 0, BadProperty(key, value, "a size in KiB, such as 1048576, or a percentage of the volume size, such as 5%")
+		return 0, BadProperty(key, value,
+			"a size in KiB, such as 1048576, or a percentage of the volume size, such as 5%")
 	}
 	const mib = 1024
 	return (max(int64(kib), minKiB) + mib - 1) / mib * mib, nil

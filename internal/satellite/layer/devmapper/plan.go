@@ -97,8 +97,13 @@ func (k *Kind) Plan(in layer.Input) (layer.Output, error) {
 	if !ok {
 		return layer.Output{}, fmt.Errorf("cannot plan the %s layer without a scan result", k.Layer)
 	}
-	p := &planner{Kind: k, in: in, devices: seen, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
-		Released: map[int]bool{}, Created: map[int]bool{}, Goals: layer.Goals{}}}
+	p := &planner{
+		Kind:    k,
+		in:      in,
+		devices: seen,
+		out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
+			Released: map[int]bool{}, Created: map[int]bool{}, Goals: layer.Goals{}},
+	}
 	p.headers, _ = in.Probed.(map[int]headerState)
 	err := layer.PlanEach(in, &p.out, p.up, p.down, func(v *link.Volume) bool {
 		return p.devices[k.Name(in.Resource.Name, v.Number)].Open > 0
@@ -127,7 +132,8 @@ func (p *planner) wait(format string, args ...any) {
 func (p *planner) uuid(v *link.Volume) string { return p.UUIDPrefix + v.UUID }
 
 func (p *planner) stateError(v *link.Volume, format string, args ...any) *apierror.Error {
-	return apierror.New(v1.FailInvalidResourceState, "Cannot use the %s layer of volume %d of resource '%s'.", p.Layer, v.Number, p.in.Resource.Name).
+	return apierror.New(v1.FailInvalidResourceState, "Cannot use the %s layer of volume %d of resource '%s'.",
+		p.Layer, v.Number, p.in.Resource.Name).
 		Because(format, args...).Ref("RscDfn", p.in.Resource.Name)
 }
 
@@ -136,9 +142,11 @@ func (p *planner) checkOwnership(v *link.Volume, d Device) error {
 	if d.UUID == p.uuid(v) {
 		return nil
 	}
-	return apierror.New(v1.FailExistsVolume, "The device %s%s does not belong to volume %d of resource '%s'.", Dir, d.Name, v.Number, p.in.Resource.Name).
+	return apierror.New(v1.FailExistsVolume, "The device %s%s does not belong to volume %d of resource '%s'.",
+		Dir, d.Name, v.Number, p.in.Resource.Name).
 		Because("its device-mapper UUID is '%s' instead of '%s'", d.UUID, p.uuid(v)).
-		Fix("If that device is not needed, rename or remove it. Otherwise, use another name for the resource.").Ref("RscDfn", p.in.Resource.Name)
+		Fix("If that device is not needed, rename or remove it. Otherwise, use another name for the resource.").
+		Ref("RscDfn", p.in.Resource.Name)
 }
 
 // up brings one volume up.
@@ -152,7 +160,7 @@ func (p *planner) up(v *link.Volume) error {
 		}
 		return p.updateRunning(v, d, lower)
 	}
-	if lower.Planned || p.in.Preview && p.hasPlannedParts(lower) {
+	if lower.Planned || (p.in.Preview && p.hasPlannedParts(lower)) {
 		return p.preview(v, lower)
 	}
 	if missing := p.missingDevice(lower); missing != "" {
@@ -210,14 +218,17 @@ func (p *planner) start(v *link.Volume, name string, lower layer.Device) error {
 	}
 	header, probed := p.headers[v.Number]
 	if !probed {
-		return p.stateError(v, "the header of its cache has not been read").Fix("No action is needed. The satellite retries automatically.")
+		return p.stateError(v, "the header of its cache has not been read").
+			Fix("No action is needed. The satellite retries automatically.")
 	}
 	effect := provider.EffectAttach
 	if header != headerUsed {
 		if !p.in.MayCreate[v.Number] {
-			return p.stateError(v, "its cache device %s has lost its superblock and may have held data that was not written back",
+			return p.stateError(v,
+				"its cache device %s has lost its superblock and may have held data that was not written back",
 				lower.Parts[p.Suffixes[0]].Path).
-				Fix("Find out what overwrote the cache. If the data is really lost, delete the resource on this node and recreate it.")
+				Fix("Find out what overwrote the cache. If the data is really lost, " +
+					"delete the resource on this node and recreate it.")
 		}
 		effect = provider.EffectCreate
 	}
@@ -240,7 +251,8 @@ func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) er
 	if d.Sectors == 0 {
 		// An interrupted dmsetup create leaves a device without a table. Remove it.
 		if d.Open > 0 {
-			return p.stateError(v, "its device %s has no table and is open", d.Name).Fix("Run dmsetup info to find out what is using it.")
+			return p.stateError(v, "its device %s has no table and is open", d.Name).
+				Fix("Run dmsetup info to find out what is using it.")
 		}
 		p.add(v, remove(d.Name))
 		return nil
@@ -253,15 +265,24 @@ func (p *planner) updateRunning(v *link.Volume, d Device, lower layer.Device) er
 		rep.DiskState = "Failed"
 	}
 	p.out.Volumes[v.Number] = rep
-	dev := layer.Device{Path: Dir + d.Name, SizeKiB: d.Sectors / 2, Present: !d.Suspended, Open: d.Open > 0, Parts: lower.Parts,
-		Thin: lower.Thin, ZeroFilled: lower.ZeroFilled, AllocatedKiB: lower.AllocatedKiB}
+	dev := layer.Device{
+		Path:         Dir + d.Name,
+		SizeKiB:      d.Sectors / 2,
+		Present:      !d.Suspended,
+		Open:         d.Open > 0,
+		Parts:        lower.Parts,
+		Thin:         lower.Thin,
+		ZeroFilled:   lower.ZeroFilled,
+		AllocatedKiB: lower.AllocatedKiB,
+	}
 	for _, s := range p.Suffixes {
 		dev.ZeroFilled = dev.ZeroFilled && lower.Parts[s].ZeroFilled
 	}
 	p.out.Devices[v.Number] = dev
 	switch {
 	case failure != "":
-		return p.stateError(v, "%s", failure).Fix("See the kernel log (dmesg) and check the underlying devices. The device was left unchanged.")
+		return p.stateError(v, "%s", failure).
+			Fix("See the kernel log (dmesg) and check the underlying devices. The device was left unchanged.")
 	case p.missingDevice(lower) == "" && sectors(lower) > d.Sectors:
 		table, err := p.table(v, lower)
 		if err != nil {

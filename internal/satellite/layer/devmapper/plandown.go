@@ -15,8 +15,12 @@ func (p *planner) down(v *link.Volume) error {
 		return p.releaseStopped(v)
 	}
 	if d.Open > 0 && !p.in.Preview {
-		return apierror.New(v1.FailInUse, "Cannot take down volume %d of resource '%s' because it is in use on this node.", v.Number, p.in.Resource.Name).
-			Because("%s%s is open", Dir, d.Name).Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
+		return apierror.New(v1.FailInUse,
+			"Cannot take down volume %d of resource '%s' because it is in use on this node.",
+			v.Number, p.in.Resource.Name).
+			Because("%s%s is open", Dir, d.Name).
+			Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").
+			Ref("RscDfn", p.in.Resource.Name)
 	}
 	if d.Sectors == 0 {
 		p.add(v, remove(d.Name))
@@ -28,7 +32,8 @@ func (p *planner) down(v *link.Volume) error {
 	}
 	drained, err := p.drain(v, d)
 	if err != nil {
-		return p.stateError(v, "%v", err).Fix("See the kernel log (dmesg). Nothing is removed while data loss cannot be ruled out.")
+		return p.stateError(v, "%v", err).
+			Fix("See the kernel log (dmesg). Nothing is removed while data loss cannot be ruled out.")
 	}
 	if drained.Clean || p.in.Preview {
 		return p.removeAfterDrain(v, d.Name, drained.Steps)
@@ -49,7 +54,8 @@ func (p *planner) removeAfterDrain(v *link.Volume, name string, drainSteps []pro
 	part := p.in.Lower[v.Number].Parts[p.Suffixes[0]]
 	if !part.Present {
 		return p.stateError(v, "its cache device %s was not found", p.Suffixes[0]).
-			Fix("Nothing was changed. Check that the storage pool of the cache is available. The satellite retries automatically.")
+			Fix("Nothing was changed. Check that the storage pool of the cache is available. " +
+				"The satellite retries automatically.")
 	}
 	sector, err := p.Start(v)
 	if err != nil {
@@ -68,8 +74,10 @@ func (p *planner) releaseStopped(v *link.Volume) error {
 	switch {
 	case !v.DataElsewhere, p.in.Released[v.Number]:
 	case !scanned:
-		return p.stateError(v, "it is unknown whether its cache holds data that was not written back, because its storage pool cannot be scanned").
-			Fix("Nothing is removed. Make the storage pool available again; the satellite then continues automatically.")
+		return p.stateError(v, "it is unknown whether its cache holds data that was not written back, "+
+			"because its storage pool cannot be scanned").
+			Fix("Nothing is removed. Make the storage pool available again; " +
+				"the satellite then continues automatically.")
 	case part.SizeKiB > 0 && mayHoldData:
 		p.out.Goals[v.Number] = layer.GoalDrain
 		if p.in.Preview && part.Present {

@@ -22,7 +22,8 @@ func (r *Resource) Check() error {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidConfig, "Cannot generate the DRBD configuration of resource '%s'.", r.FullName()).
-		Because("%s", reason).Fix("Correct the resource definition. Nothing was changed on the node.").Ref("RscDfn", r.Name)
+		Because("%s", reason).Fix("Correct the resource definition. Nothing was changed on the node.").
+		Ref("RscDfn", r.Name)
 }
 
 func (r *Resource) checkNodes() string {
@@ -39,7 +40,8 @@ func (r *Resource) checkNodes() string {
 	for _, n := range r.Nodes {
 		switch {
 		case n.NodeID < 0 || n.NodeID > drbd.MaxNodeID:
-			return fmt.Sprintf("node '%s' has DRBD node ID %d; the valid range is 0 to %d", n.Name, n.NodeID, drbd.MaxNodeID)
+			return fmt.Sprintf("node '%s' has DRBD node ID %d; the valid range is 0 to %d",
+				n.Name, n.NodeID, drbd.MaxNodeID)
 		case n.Uname == "":
 			return fmt.Sprintf("the host name of node '%s' is not known yet", n.Name)
 		case names[n.Name]:
@@ -73,7 +75,8 @@ func (r *Resource) checkVolumes() string {
 		case v.Minor < 0:
 			return fmt.Sprintf("volume %d has no minor number", v.Number)
 		case v.Minor > drbd.MaxMinor:
-			return fmt.Sprintf("volume %d has minor number %d; the valid range is 0 to %d", v.Number, v.Minor, drbd.MaxMinor)
+			return fmt.Sprintf("volume %d has minor number %d; the valid range is 0 to %d",
+				v.Number, v.Minor, drbd.MaxMinor)
 		case taken:
 			return fmt.Sprintf("volumes %d and %d have the same minor number %d", other, v.Number, v.Minor)
 		case diskful && (v.BackingPath == "" || v.BackingPath[0] != '/'):
@@ -93,7 +96,8 @@ func (r *Resource) checkEndpoints() string {
 	for _, c := range r.Connections {
 		pair := [2]string{min(c.A, c.B), max(c.A, c.B)}
 		if c.A == c.B || seen[pair] {
-			return fmt.Sprintf("the connection between '%s' and '%s' is listed twice or connects a node to itself", c.A, c.B)
+			return fmt.Sprintf("the connection between '%s' and '%s' is listed twice or connects a node to itself",
+				c.A, c.B)
 		}
 		seen[pair] = true
 	}

@@ -159,7 +159,8 @@ func (w *writer) options(s drbd.Section, opts []Option) []string {
 	for _, o := range opts {
 		if seen[o.Name] {
 			if w.err == nil {
-				w.err = apierror.New(v1.FailImplError, "DRBD option %s of resource '%s' is specified twice.", o.Name, w.r.FullName())
+				w.err = apierror.New(v1.FailImplError, "DRBD option %s of resource '%s' is specified twice.",
+					o.Name, w.r.FullName())
 			}
 			continue
 		}
@@ -200,7 +201,7 @@ func (w *writer) option(o Option, info drbd.OptionInfo) string {
 
 // Body returns the significant part of a resource file, which starts at the resource statement.
 func Body(text []byte) []byte {
-	if i := bytes.Index(text, []byte("resource \"")); i == 0 || i > 0 && text[i-1] == '\n' {
+	if i := bytes.Index(text, []byte("resource \"")); i == 0 || (i > 0 && text[i-1] == '\n') {
 		return text[i:]
 	}
 	return nil

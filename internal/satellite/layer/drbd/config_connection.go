@@ -57,11 +57,13 @@ func (w *writer) host(n Node, e Endpoint, proxy bool) {
 		return
 	case !e.Outside.IsValid():
 	case w.tools.Utils.AtLeast(drbd.SinceOutsideAddress):
-		w.line("host %s address %s via outside-address %s;", host, formatAddress(e.Addr, e.Port), formatAddress(e.Outside, e.Port))
+		w.line("host %s address %s via outside-address %s;",
+			host, formatAddress(e.Addr, e.Port), formatAddress(e.Outside, e.Port))
 		return
 	default:
-		w.warnings = append(w.warnings, fmt.Sprintf("The outside address of node %s is omitted: it requires drbd-utils %s, but the node has %s.",
-			n.Name, drbd.SinceOutsideAddress, w.tools.Utils))
+		w.warnings = append(w.warnings,
+			fmt.Sprintf("The outside address of node %s is omitted: it requires drbd-utils %s, but the node has %s.",
+				n.Name, drbd.SinceOutsideAddress, w.tools.Utils))
 	}
 	w.line("host %s address %s;", host, formatAddress(e.Addr, e.Port))
 }
@@ -69,13 +71,14 @@ func (w *writer) host(n Node, e Endpoint, proxy bool) {
 // These are the options and compression types that the proxy section accepts.
 var (
 	proxyOptions       = strings.Fields("memlimit read-loops sndbuf-size rcvbuf-size ping-timeout")
-	compressionOptions = strings.Fields("level dict-size lc lp pb nice-len mf mode depth contexts fallback-to-zlib numa-threshold")
-	compressions       = strings.Fields("zstd zlib lz4 lzma")
+	compressionOptions = strings.Fields("level dict-size lc lp pb nice-len mf mode depth contexts fallback-to-zlib " +
+		"numa-threshold")
+	compressions = strings.Fields("zstd zlib lz4 lzma")
 )
 
 func (w *writer) proxy() {
 	p := w.r.Proxy
-	if p == nil || len(p.Options) == 0 && p.Compression == "" {
+	if p == nil || (len(p.Options) == 0 && p.Compression == "") {
 		return
 	}
 	w.open("proxy")

@@ -30,7 +30,7 @@ func (w *writer) volume(n Node, v Volume) {
 
 func (w *writer) disk(n Node, v Volume, local bool) string {
 	switch {
-	case n.Diskless || local && v.NoDisk:
+	case n.Diskless || (local && v.NoDisk):
 		return "none"
 	case local:
 		return w.quoted(fmt.Sprintf("the backing device path of volume %d", v.Number), v.BackingPath)

@@ -82,7 +82,9 @@ func TestConfigRealRandomResources(t *testing.T) {
 
 func anyResource(rt *rapid.T) drbdlayer.Resource {
 	r := drbdlayer.Resource{
-		Name:   rapid.StringMatching(`[a-zA-Z_][a-zA-Z0-9_-]{1,47}`).Filter(func(s string) bool { return s != "all" }).Draw(rt, "name"),
+		Name: rapid.StringMatching(`[a-zA-Z_][a-zA-Z0-9_-]{1,47}`).Filter(func(s string) bool {
+			return s != "all"
+		}).Draw(rt, "name"),
 		Suffix: rapid.SampledFrom([]string{"", ".a"}).Draw(rt, "suffix"),
 		Secret: anyText(rt, "secret"),
 	}
@@ -90,13 +92,24 @@ func anyResource(rt *rapid.T) drbdlayer.Resource {
 		r.Handlers = []drbdlayer.Option{{Name: "fence-peer", Value: anyText(rt, "handler")}}
 	}
 	if rapid.Bool().Draw(rt, "options") {
-		r.Options = []drbdlayer.Option{{Name: "quorum", Value: rapid.SampledFrom([]string{"off", "majority", "all", "3"}).Draw(rt, "quorum"),
-			Overrides: []drbdlayer.Override{{Value: rapid.String().Draw(rt, "hidden"), From: rapid.String().Draw(rt, "from")}}}}
+		r.Options = []drbdlayer.Option{{
+			Name:  "quorum",
+			Value: rapid.SampledFrom([]string{"off", "majority", "all", "3"}).Draw(rt, "quorum"),
+			Overrides: []drbdlayer.Override{{
+				Value: rapid.String().Draw(rt, "hidden"),
+				From:  rapid.String().Draw(rt, "from"),
+			}},
+		}}
 	}
 	diskless := 0
 	for i := range rapid.IntRange(1, 8).Draw(rt, "nodes") {
-		n := drbdlayer.Node{Name: fmt.Sprintf("node%d", i), Uname: fmt.Sprintf("h%d.example.com", i), NodeID: 31 - i*3,
-			Diskless: i > 0 && rapid.Bool().Draw(rt, "diskless"), Endpoint: drbdlayer.Endpoint{Addr: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), Port: uint16(7000 + i)}}
+		n := drbdlayer.Node{
+			Name:     fmt.Sprintf("node%d", i),
+			Uname:    fmt.Sprintf("h%d.example.com", i),
+			NodeID:   31 - i*3,
+			Diskless: i > 0 && rapid.Bool().Draw(rt, "diskless"),
+			Endpoint: drbdlayer.Endpoint{Addr: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), Port: uint16(7000 + i)},
+		}
 		if n.Diskless {
 			diskless++
 		}
@@ -104,7 +117,12 @@ func anyResource(rt *rapid.T) drbdlayer.Resource {
 	}
 	r.Local = r.Nodes[rapid.IntRange(0, len(r.Nodes)-1).Draw(rt, "local")].Name
 	for i := range rapid.IntRange(1, 4).Draw(rt, "volumes") {
-		v := drbdlayer.Volume{Number: i * 7, Minor: 1000 + i, BackingPath: fmt.Sprintf("/dev/vg/%s_%05d", r.Name, i), SizeKiB: rapid.SampledFrom([]int64{0, 1 << 20}).Draw(rt, "size")}
+		v := drbdlayer.Volume{
+			Number:      i * 7,
+			Minor:       1000 + i,
+			BackingPath: fmt.Sprintf("/dev/vg/%s_%05d", r.Name, i),
+			SizeKiB:     rapid.SampledFrom([]int64{0, 1 << 20}).Draw(rt, "size"),
+		}
 		if rapid.Bool().Draw(rt, "external") {
 			v.MetaPath = v.BackingPath + ".meta"
 		}
@@ -141,7 +159,8 @@ func TestResyncAfterReal(t *testing.T) {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		out, _, code := runTool(t, "env", "__DRBD_NODE__="+node, "drbdadm", "-c", path, "-d", "adjust", second.FullName())
+		out, _, code := runTool(t, "env", "__DRBD_NODE__="+node, "drbdadm", "-c", path, "-d", "adjust",
+			second.FullName())
 		return out, code
 	}
 	a, b := renderConfig(t, first, tools), renderConfig(t, second, tools)

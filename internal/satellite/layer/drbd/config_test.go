@@ -30,36 +30,63 @@ func configCases() []configCase {
 		{"tiebreaker", with(func(r *drbdlayer.Resource) { r.Nodes[0].Client = true }), newest, 0},
 		{"diskless-view", with(func(r *drbdlayer.Resource) {
 			r.Local = "gamma"
-			r.Nodes = append(r.Nodes, drbdlayer.Node{Name: "delta", Uname: "n4", NodeID: 3, Diskless: true, Endpoint: endpoint("10.0.0.4", 7000)})
+			r.Nodes = append(r.Nodes, drbdlayer.Node{
+				Name:     "delta",
+				Uname:    "n4",
+				NodeID:   3,
+				Diskless: true,
+				Endpoint: endpoint("10.0.0.4", 7000),
+			})
 		}), debian, 0},
 		{"external", with(func(r *drbdlayer.Resource) {
 			r.Suffix = ".x"
-			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 12, Minor: 1001, BackingPath: "/dev/zvol/tank/web_00012", MetaPath: "/dev/vg/web.meta_00012", SizeKiB: 1 << 40})
+			r.Volumes = append(r.Volumes, drbdlayer.Volume{
+				Number:      12,
+				Minor:       1001,
+				BackingPath: "/dev/zvol/tank/web_00012",
+				MetaPath:    "/dev/vg/web.meta_00012",
+				SizeKiB:     1 << 40,
+			})
 		}), debian, 0},
 		{"options", with(setManyOptions), newest, 0},
 		{"old-tools", with(setManyOptions), debian, 4},
 		{"paths", with(func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{
-				{A: "beta", B: "alpha", Net: []drbdlayer.Option{{Name: "protocol", Value: "A"}}, PeerDevice: []drbdlayer.Option{{Name: "c-max-rate", Value: "4096"}},
+				{
+					A:          "beta",
+					B:          "alpha",
+					Net:        []drbdlayer.Option{{Name: "protocol", Value: "A"}},
+					PeerDevice: []drbdlayer.Option{{Name: "c-max-rate", Value: "4096"}},
 					Paths: []drbdlayer.Path{
 						{Name: "one", A: endpoint("10.1.0.2", 7001), B: endpoint("10.1.0.1", 7000)},
 						{Name: "two", A: endpoint("fe80::2%eth1", 7001), B: endpoint("fe80::1%eth1", 7000)},
-					}},
+					},
+				},
 			}
 			r.Nodes[0].Endpoint = endpoint("2001:db8::3", 7002)
 			r.Nodes[1].Endpoint = endpoint("2001:db8::1", 7000)
 		}), debian, 0},
 		{"peer-volumes", with(func(r *drbdlayer.Resource) {
 			r.Volumes = append(r.Volumes, drbdlayer.Volume{Number: 1, Minor: 1001, BackingPath: "/dev/vg/web_00001"})
-			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", PeerDevice: []drbdlayer.Option{{Name: "c-max-rate", Value: "4096"}},
-				VolumeOptions: map[int][]drbdlayer.Option{1: {{Name: "bitmap", Value: "no"}}, 7: {{Name: "bitmap", Value: "no"}}}}}
+			r.Connections = []drbdlayer.Connection{{
+				A:          "alpha",
+				B:          "beta",
+				PeerDevice: []drbdlayer.Option{{Name: "c-max-rate", Value: "4096"}},
+				VolumeOptions: map[int][]drbdlayer.Option{
+					1: {{Name: "bitmap", Value: "no"}},
+					7: {{Name: "bitmap", Value: "no"}},
+				},
+			}}
 		}), debian, 0},
 		{"outside", with(setOutsideAddress), newest, 0},
 		{"outside-old-tools", with(setOutsideAddress), debian, 1},
 		{"proxy", with(func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{{A: "alpha", B: "beta", Proxy: true}}
-			r.Proxy = &drbdlayer.Proxy{Options: []drbdlayer.Option{{Name: "memlimit", Value: "104857600"}}, Compression: "zlib",
-				CompressionOptions: []drbdlayer.Option{{Name: "level", Value: "9"}}}
+			r.Proxy = &drbdlayer.Proxy{
+				Options:            []drbdlayer.Option{{Name: "memlimit", Value: "104857600"}},
+				Compression:        "zlib",
+				CompressionOptions: []drbdlayer.Option{{Name: "level", Value: "9"}},
+			}
 		}), debian, 0},
 	}
 }
@@ -71,13 +98,21 @@ func setOutsideAddress(r *drbdlayer.Resource) {
 func setManyOptions(r *drbdlayer.Resource) {
 	r.Handlers = []drbdlayer.Option{{Name: "split-brain", Value: `/usr/bin/mail -s "split \ brain" root`}}
 	r.Net = []drbdlayer.Option{
-		{Name: "verify-alg", Value: "crct10dif", Overrides: []drbdlayer.Override{{Value: "sha1", From: "RD (web)"}, {Value: "crct10dif", From: "C"}}},
+		{
+			Name:      "verify-alg",
+			Value:     "crct10dif",
+			Overrides: []drbdlayer.Override{{Value: "sha1", From: "RD (web)"}, {Value: "crct10dif", From: "C"}},
+		},
 		{Name: "allow-two-primaries", Value: "yes"}, {Name: "load-balance-paths", Value: "yes"},
 	}
 	r.Options = append(r.Options, drbdlayer.Option{Name: "max-io-depth", Value: "4294967295"})
 	r.Disk = []drbdlayer.Option{{Name: "on-io-error", Value: "detach"}}
 	r.Nodes[1].VolumeOptions = map[int][]drbdlayer.Option{0: {
-		{Name: "discard-zeroes-if-aligned", Value: "yes", Overrides: []drbdlayer.Override{{Value: "no", From: "N (alpha\n})"}}},
+		{
+			Name:      "discard-zeroes-if-aligned",
+			Value:     "yes",
+			Overrides: []drbdlayer.Override{{Value: "no", From: "N (alpha\n})"}},
+		},
 		{Name: "block-size", Value: "4096"}, {Name: "discard-granularity", Value: "65536"},
 	}}
 	r.Nodes[2].VolumeOptions = map[int][]drbdlayer.Option{0: {{Name: "discard-granularity", Value: "65536"}}}
@@ -152,10 +187,16 @@ func TestConfigRejectsInvalidResources(t *testing.T) {
 		"control character":              func(r *drbdlayer.Resource) { r.Secret = "a\nb" },
 		"exceeds drbdadm's limit of 255": func(r *drbdlayer.Resource) { r.Secret = strings.Repeat("\\", 130) },
 		"is listed twice":                func(r *drbdlayer.Resource) { r.Nodes[0].Name = "beta" },
-		"characters other than":          func(r *drbdlayer.Resource) { r.Options[0].Value = "majority; } resource x {" },
-		"no shared secret":               func(r *drbdlayer.Resource) { r.Secret = "" },
-		"connects a node to itself":      func(r *drbdlayer.Resource) { r.Connections = []drbdlayer.Connection{{A: "beta", B: "beta"}} },
-		"that peers can connect to":      func(r *drbdlayer.Resource) { r.Nodes[1].Endpoint.Addr = netip.IPv4Unspecified() },
+		"characters other than": func(r *drbdlayer.Resource) {
+			r.Options[0].Value = "majority; } resource x {"
+		},
+		"no shared secret": func(r *drbdlayer.Resource) { r.Secret = "" },
+		"connects a node to itself": func(r *drbdlayer.Resource) {
+			r.Connections = []drbdlayer.Connection{{A: "beta", B: "beta"}}
+		},
+		"that peers can connect to": func(r *drbdlayer.Resource) {
+			r.Nodes[1].Endpoint.Addr = netip.IPv4Unspecified()
+		},
 		"listed twice or connects": func(r *drbdlayer.Resource) {
 			r.Connections = []drbdlayer.Connection{{A: "a", B: "b"}, {A: "b", B: "a"}}
 		},
@@ -180,11 +221,13 @@ func TestConfigRejectsInvalidResources(t *testing.T) {
 
 func TestRedact(t *testing.T) {
 	for in, want := range map[string]string{
-		`drbdsetup new-peer r0 1 --_name=n2 --shared-secret=abc+/== --protocol=C`: `drbdsetup new-peer r0 1 --_name=n2 --shared-secret=… --protocol=C`,
-		`--shared-secret=ab\ cd\;x end`:                                           `--shared-secret=… end`,
-		`shared-secret "a\"b"; x`:                                                 `shared-secret …; x`,
-		`"shared-secret": "s3cr3t", "max-buffers": "8000"`:                        `"shared-secret": …, "max-buffers": "8000"`,
-		"shared-secret    abc;\n":                                                 "shared-secret    …;\n",
+		`drbdsetup new-peer r0 1 --_name=n2 --shared-secret=abc+/== --protocol=C`: `drbdsetup new-peer r0 1 ` +
+			`--_name=n2 --shared-secret=… --protocol=C`,
+		`--shared-secret=ab\ cd\;x end`: `--shared-secret=… end`,
+		`shared-secret "a\"b"; x`:       `shared-secret …; x`,
+		`"shared-secret": "s3cr3t", "max-buffers": "8000"`: `"shared-secret": …, ` +
+			`"max-buffers": "8000"`,
+		"shared-secret    abc;\n": "shared-secret    …;\n",
 	} {
 		if got := drbdlayer.Redact(in); got != want {
 			t.Errorf("Redact(%q) = %q, want %q", in, got, want)

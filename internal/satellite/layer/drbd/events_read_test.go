@@ -90,13 +90,19 @@ func FuzzBadStatisticIsIgnored(f *testing.F) {
 
 func TestExplainIncludesKernelReason(t *testing.T) {
 	for stderr, want := range map[string]string{
-		"r: Failure: (103) Remote address(port) already in use.\n":                                      "Remote address(port) already in use",
-		"r: State change failed: (-19) Concurrent state changes detected and aborted\n":                 "Concurrent state changes",
+		"r: Failure: (103) Remote address(port) already " +
+			"in use.\n": "Remote address(port) already in use",
+		"r: State change failed: (-19) Concurrent state changes detected and " +
+			"aborted\n": "Concurrent state changes",
 		"r: Failure: (162) Invalid configuration request\nadditional info from kernel:\nunknown peer\n": "unknown peer",
-		"open(/dev/vg/r) failed: No such device\n":                                                      "No such device",
+		"open(/dev/vg/r) failed: " +
+			"No such device\n": "No such device",
 	} {
 		stderr += "Command 'drbdsetup new-path r 1' terminated with exit code 10\n"
-		err := drbdlayer.Explain(hostio.Command("drbdadm", "adjust", "r"), hostio.Result{ExitCode: 1, Stderr: []byte(stderr)})
+		err := drbdlayer.Explain(hostio.Command("drbdadm", "adjust", "r"), hostio.Result{
+			ExitCode: 1,
+			Stderr:   []byte(stderr),
+		})
 		if f, _ := apierror.As(err); !strings.Contains(f.RC().Message+f.RC().Cause, want) {
 			t.Errorf("%q was explained as %+v", stderr, f.RC())
 		}

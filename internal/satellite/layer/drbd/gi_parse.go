@@ -32,7 +32,8 @@ func ParseGI(out string) (drbd.GI, error) {
 	}
 	flags := strings.Split(m[2][1:], ":")
 	f := &gi.Flags
-	for i, field := range []*bool{&f.Consistent, &f.UpToDate, &f.Primary, &f.CrashedPrimary, &f.ALClean, &f.ALDisabled, &f.PrimaryLostQuorum,
+	for i, field := range []*bool{&f.Consistent, &f.UpToDate, &f.Primary, &f.CrashedPrimary, &f.ALClean, &f.ALDisabled,
+		&f.PrimaryLostQuorum,
 		&f.Connected, &f.PeerOutdated, &f.PeerFencing, &f.FullSync, &f.PeerDeviceSeen} {
 		if i < len(flags) {
 			*field = flags[i] == "1"

@@ -19,8 +19,18 @@ func TestGISample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := drbd.GI{Current: 0xF71749D873628583, History: []drbd.UUID{0x00154981B2E0DD96},
-		Flags: drbd.Flags{Consistent: true, UpToDate: true, Primary: true, CrashedPrimary: true, Connected: true, PeerDeviceSeen: true}}
+	want := drbd.GI{
+		Current: 0xF71749D873628583,
+		History: []drbd.UUID{0x00154981B2E0DD96},
+		Flags: drbd.Flags{
+			Consistent:     true,
+			UpToDate:       true,
+			Primary:        true,
+			CrashedPrimary: true,
+			Connected:      true,
+			PeerDeviceSeen: true,
+		},
+	}
 	if diff := cmp.Diff(want, gi); diff != "" {
 		t.Error(diff)
 	}
@@ -32,7 +42,8 @@ func TestGISample(t *testing.T) {
 	idsOK := md.NodeID == 1 && md.MaxPeers == 7
 	flagsOK := md.Unclean && !md.NeedsMove
 	sizesOK := md.NetKiB() == 262052 && md.DataSectors == 524104
-	uuidsOK := md.DeviceUUID == 0x62F7E5910853C288 && md.Current == 0xF71749D873628583 && md.Bitmap[31] == 0x4EBEF1B1BE827A9A
+	uuidsOK := md.DeviceUUID == 0x62F7E5910853C288 && md.Current == 0xF71749D873628583 &&
+		md.Bitmap[31] == 0x4EBEF1B1BE827A9A
 	if slices.Contains([]bool{idsOK, flagsOK, sizesOK, uuidsOK}, false) {
 		t.Errorf("unexpected metadata %+v", md)
 	}
@@ -71,7 +82,8 @@ func TestStartReal(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "disk")
 		createMetadata(t, path, 8192, drbd.MetaLayout{})
 		for _, gi := range drbd.StartGIs(start, id, []int{5, 7}, day0, random) {
-			argv := []string{"drbdmeta", "--force", "--node-id", strconv.Itoa(gi.NodeID), realMinor, "v09", path, "internal", "set-gi", gi.Arg}
+			argv := []string{"drbdmeta", "--force", "--node-id", strconv.Itoa(gi.NodeID), realMinor, "v09", path,
+				"internal", "set-gi", gi.Arg}
 			if _, stderr, code := runTool(t, argv...); code != 0 {
 				t.Fatalf("%q exited with %d: %s", argv, code, stderr)
 			}

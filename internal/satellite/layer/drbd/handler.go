@@ -16,7 +16,10 @@ func filterHandlers(wanted []Option, allowed []string) (kept []Option, warnings 
 		case err != nil:
 			warnings = append(warnings, fmt.Sprintf("DRBD handler %s is omitted: %v.", oneLine(o.Name), err))
 		case !slices.Contains(allowed, binary):
-			warnings = append(warnings, fmt.Sprintf("DRBD handler %s is omitted: this node does not allow DRBD to run %s. To allow it, add it to 'handlers' in the [drbd] section of the node's linstor_satellite.toml and restart the satellite.", oneLine(o.Name), binary))
+			warnings = append(warnings,
+				fmt.Sprintf("DRBD handler %s is omitted: this node does not allow DRBD to run %s. To allow it, "+
+					"add it to 'handlers' in the [drbd] section of the node's linstor_satellite.toml and restart the "+
+					"satellite.", oneLine(o.Name), binary))
 		default:
 			kept = append(kept, o)
 		}

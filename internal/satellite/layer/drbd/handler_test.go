@@ -23,7 +23,10 @@ func TestConflictAdviceProtectsLastUpToDateReplica(t *testing.T) {
 	if got := advice(); strings.Contains(got, "drbdsetup down") || !strings.Contains(got, "newest") {
 		t.Error(got)
 	}
-	s.Connections = map[int]Link{1: {Connection: drbd.Connected, Volumes: map[int]PeerDevice{0: {Disk: drbd.DiskUpToDate}}}}
+	s.Connections = map[int]Link{1: {
+		Connection: drbd.Connected,
+		Volumes:    map[int]PeerDevice{0: {Disk: drbd.DiskUpToDate}},
+	}}
 	if got := advice(); !strings.Contains(got, "drbdsetup down") {
 		t.Error(got)
 	}
@@ -32,12 +35,16 @@ func TestConflictAdviceProtectsLastUpToDateReplica(t *testing.T) {
 func TestHandlersAreFilteredByNodeAllowlist(t *testing.T) {
 	const custom = "/opt/fence"
 	allowed := New(custom).handlers
-	kept, warnings := filterHandlers([]Option{{Name: "split-brain", Value: "/usr/lib/drbd/notify-split-brain.sh root"}, {Name: "fence-peer", Value: custom},
+	kept, warnings := filterHandlers([]Option{{
+		Name:  "split-brain",
+		Value: "/usr/lib/drbd/notify-split-brain.sh root",
+	}, {Name: "fence-peer", Value: custom},
 		{Name: "pri-lost", Value: "/opt/other"}, {Name: "quorum-lost", Value: custom + "; reboot"}}, allowed)
 	if len(kept) != 2 || kept[1].Value != custom {
 		t.Errorf("allowed handlers = %+v", kept)
 	}
-	if len(warnings) != 2 || !strings.Contains(warnings[0], "linstor_satellite.toml") || !strings.Contains(warnings[1], "quorum-lost") {
+	if len(warnings) != 2 || !strings.Contains(warnings[0], "linstor_satellite.toml") ||
+		!strings.Contains(warnings[1], "quorum-lost") {
 		t.Errorf("warnings = %q", warnings)
 	}
 }

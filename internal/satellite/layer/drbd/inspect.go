@@ -35,7 +35,13 @@ func Inspect(ctx context.Context, h hostio.Host, r *link.Resource) (link.Inspect
 		return out, err
 	}
 	if running {
-		out = link.InspectResponse{Running: true, Role: s.Role, Open: s.InUse(), Suspended: s.Suspended.reasons(), Links: linksOf(r, s)}
+		out = link.InspectResponse{
+			Running:   true,
+			Role:      s.Role,
+			Open:      s.InUse(),
+			Suspended: s.Suspended.reasons(),
+			Links:     linksOf(r, s),
+		}
 	}
 	file, err := readFile(ctx, h, (&Wanted{Dir: resourceDir, Resource: Resource{Name: r.Name}}).Path())
 	if err != nil {
@@ -65,7 +71,8 @@ func readKernelState(ctx context.Context, h hostio.Host) (*Tree, error) {
 		return nil, fmt.Errorf("cannot list DRBD resources: %w", err)
 	}
 	if r.ExitCode != 0 {
-		return nil, fmt.Errorf("cannot list DRBD resources: drbdsetup events2: exit code %d: %s", r.ExitCode, abbreviate(strings.TrimSpace(string(r.Stderr))))
+		return nil, fmt.Errorf("cannot list DRBD resources: drbdsetup events2: exit code %d: %s",
+			r.ExitCode, abbreviate(strings.TrimSpace(string(r.Stderr))))
 	}
 	tree := ReadEvents(string(r.Stdout))
 	if !tree.Complete {
@@ -117,7 +124,8 @@ func (a giReader) generations(ctx context.Context, out *link.InspectVolume, atta
 		out.Problem = "the resource file lists no disk"
 		return nil
 	}
-	res, err := a.h.Run(ctx, hostio.Command("drbdmeta", "--force", strconv.Itoa(a.v.Minor), "v09", path, index, "dump-md"))
+	res, err := a.h.Run(ctx, hostio.Command("drbdmeta", "--force", strconv.Itoa(a.v.Minor), "v09", path,
+		index, "dump-md"))
 	if err != nil {
 		return fmt.Errorf("cannot read DRBD metadata on %s: %w", path, err)
 	}
@@ -137,12 +145,14 @@ func (a giReader) generations(ctx context.Context, out *link.InspectVolume, atta
 
 func (a giReader) fromKernel(ctx context.Context, out *link.InspectVolume) error {
 	for _, n := range a.peers() {
-		res, err := a.h.Run(ctx, hostio.Command("drbdsetup", "get-gi", a.r.Name, strconv.Itoa(n.NodeID), strconv.Itoa(a.v.Number)))
+		res, err := a.h.Run(ctx, hostio.Command("drbdsetup", "get-gi", a.r.Name, strconv.Itoa(n.NodeID),
+			strconv.Itoa(a.v.Number)))
 		if err != nil {
 			return fmt.Errorf("cannot read the generation identifiers of resource %s: %w", a.r.Name, err)
 		}
 		if res.ExitCode != 0 {
-			out.Problem = fmt.Sprintf("peer %s: %s", n.Name, abbreviate(lastLine(strings.TrimSpace(string(res.Stderr)))))
+			out.Problem = fmt.Sprintf("peer %s: %s",
+				n.Name, abbreviate(lastLine(strings.TrimSpace(string(res.Stderr)))))
 			continue
 		}
 		gi, err := ParseGI(string(res.Stdout))
@@ -157,7 +167,9 @@ func (a giReader) fromKernel(ctx context.Context, out *link.InspectVolume) error
 
 // peers returns the other diskful nodes. Diskless nodes have no generation identifiers.
 func (a giReader) peers() []link.DRBDNode {
-	return slices.DeleteFunc(slices.Clone(a.r.DRBD.Nodes), func(n link.DRBDNode) bool { return n.NodeID == a.me.NodeID || n.Diskless })
+	return slices.DeleteFunc(slices.Clone(a.r.DRBD.Nodes), func(n link.DRBDNode) bool {
+		return n.NodeID == a.me.NodeID || n.Diskless
+	})
 }
 
 func inspectGI(peer string, gi drbd.GI) link.InspectGI {

@@ -65,7 +65,8 @@ func TestDoctorResolvesSplitBrain(t *testing.T) {
 	l.write(1, "from-n2")
 	l.net.HealAll()
 	d := l.diagnose()
-	choicesOK := len(d.Choices) == 2 && d.Choices[0].Survivor == "node-n1" && slices.Equal(d.Choices[0].Victims, []string{"node-n2"})
+	choicesOK := len(d.Choices) == 2 && d.Choices[0].Survivor == "node-n1" &&
+		slices.Equal(d.Choices[0].Victims, []string{"node-n2"})
 	if firstFinding(d) != v1.DoctorSplitBrain+" node-n1 node-n2" || !choicesOK {
 		t.Fatalf("unexpected diagnosis %+v", d)
 	}

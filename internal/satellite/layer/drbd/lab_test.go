@@ -52,11 +52,22 @@ type labNode struct {
 // newLab creates the nodes n1, n2 and so on, of which the first disks nodes are diskful. n1 is the initial
 // sync source. If skip is set, the other nodes skip the initial sync.
 func newLab(t *testing.T, nodes, disks int, skip bool) *lab {
-	l := &lab{t: t, net: simhost.NewNetwork(), spec: link.DRBD{Secret: labSecret, Options: []link.DRBDOption{{Name: "quorum", Value: "off"}},
-		Volumes: []link.DRBDVolume{{Number: 0, Minor: 1000, Peers: 7, Day0: labDay0, Random: labRandom}}}}
+	l := &lab{
+		t:   t,
+		net: simhost.NewNetwork(),
+		spec: link.DRBD{Secret: labSecret, Options: []link.DRBDOption{{Name: "quorum", Value: "off"}},
+			Volumes: []link.DRBDVolume{{Number: 0, Minor: 1000, Peers: 7, Day0: labDay0, Random: labRandom}}},
+	}
 	for i := range nodes {
 		name := fmt.Sprintf("n%d", i+1)
-		l.spec.Nodes = append(l.spec.Nodes, link.DRBDNode{Name: "node-" + name, Uname: name, NodeID: i, Diskless: i >= disks, Address: fmt.Sprintf("10.0.0.%d", i+1), Port: 7000})
+		l.spec.Nodes = append(l.spec.Nodes, link.DRBDNode{
+			Name:     "node-" + name,
+			Uname:    name,
+			NodeID:   i,
+			Diskless: i >= disks,
+			Address:  fmt.Sprintf("10.0.0.%d", i+1),
+			Port:     7000,
+		})
 		m := simhost.NewMachine(name)
 		m.AddDisk("/dev/vdb", "b", 1<<30)
 		lvm := simhost.NewLVM(m)
@@ -67,13 +78,20 @@ func newLab(t *testing.T, nodes, disks int, skip bool) *lab {
 			t.Fatal(err)
 		}
 		n := &labNode{lab: l, m: m, drbd: simhost.NewDRBD(m, l.net), layer: drbdlayer.New(), created: map[int]bool{}}
-		n.spec = link.Resource{Name: "web", Stack: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage}, Diskless: i >= disks,
-			Volumes: []link.Volume{{Number: 0, UUID: "u", Pool: "p", SizeKiB: labNetKiB, Create: true}}}
+		n.spec = link.Resource{
+			Name:     "web",
+			Stack:    []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+			Diskless: i >= disks,
+			Volumes:  []link.Volume{{Number: 0, UUID: "u", Pool: "p", SizeKiB: labNetKiB, Create: true}},
+		}
 		n.restart()
 		l.nodes = append(l.nodes, n)
 	}
 	for i, n := range l.nodes {
-		n.spec.DRBD = l.specWithStart(map[bool]map[bool]string{true: {true: "winner", false: "skip"}, false: {true: "winner", false: "full"}}[skip][i == 0])
+		n.spec.DRBD = l.specWithStart(map[bool]map[bool]string{
+			true:  {true: "winner", false: "skip"},
+			false: {true: "winner", false: "full"},
+		}[skip][i == 0])
 	}
 	return l
 }
@@ -116,7 +134,7 @@ func (n *labNode) storage() map[int]layer.Device {
 	out := map[int]layer.Device{}
 	for _, v := range n.spec.Volumes {
 		deleted := v.Delete || n.spec.Delete
-		if n.spec.Diskless && !v.Drop || deleted {
+		if (n.spec.Diskless && !v.Drop) || deleted {
 			continue
 		}
 		kib, err := n.layer.LowerKiB(&n.spec, &v, v.SizeKiB)
@@ -126,16 +144,29 @@ func (n *labNode) storage() map[int]layer.Device {
 		name := fmt.Sprintf("web_%05d", v.Number)
 		path := "/dev/vg/" + name
 		if n.m.DeviceSize(path) <= 0 && !n.created[labStorageKey] {
-			n.mustRun("lvcreate", "--yes", "--name", name, "--virtualsize", fmt.Sprintf("%dk", kib), "--thinpool", "pool", "vg")
+			n.mustRun("lvcreate", "--yes", "--name", name, "--virtualsize", fmt.Sprintf("%dk", kib), "--thinpool",
+				"pool", "vg")
 			n.created[labStorageKey] = true
 		}
-		out[v.Number] = layer.Device{Path: path, SizeKiB: n.m.DeviceSize(path) >> 10, Present: n.m.DeviceSize(path) > 0, Thin: true, ZeroFilled: true}
+		out[v.Number] = layer.Device{
+			Path:       path,
+			SizeKiB:    n.m.DeviceSize(path) >> 10,
+			Present:    n.m.DeviceSize(path) > 0,
+			Thin:       true,
+			ZeroFilled: true,
+		}
 	}
 	return out
 }
 
 func (n *labNode) input(down bool) layer.Input {
-	in := layer.Input{Resource: &n.spec, Lower: n.storage(), MayCreate: map[int]bool{}, Down: down, EntireResource: n.spec.Delete}
+	in := layer.Input{
+		Resource:       &n.spec,
+		Lower:          n.storage(),
+		MayCreate:      map[int]bool{},
+		Down:           down,
+		EntireResource: n.spec.Delete,
+	}
 	for _, v := range n.spec.Volumes {
 		if down == (v.Delete || n.spec.Delete) {
 			in.Volumes = append(in.Volumes, v)

@@ -103,5 +103,6 @@ func (v view) failedVolumes() []int {
 
 // failedDiskMessage describes what a failed disk is waiting for.
 func failedDiskMessage(volume int) string {
-	return fmt.Sprintf("The disk of volume %d has failed. It is left untouched until the controller has recorded the failure.", volume)
+	return fmt.Sprintf("The disk of volume %d has failed. It is left untouched until the controller has recorded the "+
+		"failure.", volume)
 }

@@ -24,7 +24,7 @@ func (l *Layer) peersToForget(r *link.Resource, o *Observed, found *probeResult,
 	for _, id := range slices.Sorted(maps.Keys(r.DRBD.Forget)) {
 		newRequest := l.forgetRequests[r.Name][id] != r.DRBD.Forget[id]
 		mayHaveVote := newRequest || found.knownPeers[id]
-		if found.slots[id] || kernel.ForgetsVoters() && mayHaveVote {
+		if found.slots[id] || (kernel.ForgetsVoters() && mayHaveVote) {
 			out = append(out, id)
 		}
 	}

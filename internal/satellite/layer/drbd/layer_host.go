@@ -41,7 +41,7 @@ type hostInfo struct {
 const notInPath = "executable file not found"
 
 func isNotInstalled(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || err != nil && strings.Contains(err.Error(), notInPath)
+	return errors.Is(err, fs.ErrNotExist) || (err != nil && strings.Contains(err.Error(), notInPath))
 }
 
 // Support checks whether the node can run DRBD resources. If necessary, it loads the kernel module and
@@ -164,7 +164,8 @@ func loadModules(ctx context.Context, h hostio.Host) (failure string, err error)
 		case err != nil:
 			return "", fmt.Errorf("cannot load kernel module %s: %w", module, err)
 		case r.ExitCode != 0:
-			return fmt.Sprintf("modprobe %s: %s", module, abbreviate(lastLine(strings.TrimSpace(string(r.Stderr))))), nil
+			return fmt.Sprintf("modprobe %s: %s",
+				module, abbreviate(lastLine(strings.TrimSpace(string(r.Stderr))))), nil
 		}
 	}
 	return "", nil
@@ -209,7 +210,8 @@ func ensureIncludeFile(ctx context.Context, h hostio.Host) (note string, err err
 		return "", fmt.Errorf("cannot read %s: %w", includeFile, err)
 	}
 	if !includeLine.Match(text) {
-		return fmt.Sprintf("%s does not contain the line %s and was left unchanged. drbdadm will only find the resources with -c.", includeFile, strings.TrimSpace(includeText)), nil
+		return fmt.Sprintf("%s does not contain the line %s and was left unchanged. "+
+			"drbdadm will only find the resources with -c.", includeFile, strings.TrimSpace(includeText)), nil
 	}
 	return "", nil
 }

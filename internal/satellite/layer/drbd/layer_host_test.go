@@ -43,19 +43,36 @@ func TestSupport(t *testing.T) {
 	}{
 		"supported":            {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("9.2.19")) }},
 		"default installation": {prepare: func(*simhost.Machine) {}, warning: "silently diverge"},
-		"no tools":             {prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") }, reason: "drbdmeta is not installed (package drbd-utils)"},
-		"no drbdadm":           {prepare: func(m *simhost.Machine) { m.Uninstall("drbdadm") }, reason: "drbdadm is not installed"},
-		"old module":           {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("8.4.11")) }, reason: "the in-tree module is DRBD 8"},
+		"no tools": {
+			prepare: func(m *simhost.Machine) { m.Uninstall("drbdmeta") },
+			reason:  "drbdmeta is not installed (package drbd-utils)",
+		},
+		"no drbdadm": {
+			prepare: func(m *simhost.Machine) { m.Uninstall("drbdadm") },
+			reason:  "drbdadm is not installed",
+		},
+		"old module": {
+			prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("8.4.11")) },
+			reason:  "the in-tree module is DRBD 8",
+		},
 		"no module": {prepare: func(m *simhost.Machine) {
 			fakeVersions(m, "9.22.0", always(""))
 			m.Register("modprobe", func(*simhost.Machine, hostio.Cmd) hostio.Result {
-				return hostio.Result{ExitCode: 1, Stderr: []byte("modprobe: FATAL: Module drbd not found in directory /lib/modules/6.1\n")}
+				return hostio.Result{
+					ExitCode: 1,
+					Stderr:   []byte("modprobe: FATAL: Module drbd not found in directory /lib/modules/6.1\n"),
+				}
 			})
 		}, reason: "(modprobe drbd: modprobe: FATAL: Module drbd not found"},
-		"no modprobe": {prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("")) }, reason: "modprobe is not installed"},
+		"no modprobe": {
+			prepare: func(m *simhost.Machine) { fakeVersions(m, "9.22.0", always("")) },
+			reason:  "modprobe is not installed",
+		},
 		"module not yet loaded": {prepare: func(m *simhost.Machine) {
 			loaded := ""
-			fakeVersions(m, "9.22.0", func() string { return map[bool]string{true: "9.2.19"}[loaded == "drbd drbd_transport_tcp "] })
+			fakeVersions(m, "9.22.0", func() string {
+				return map[bool]string{true: "9.2.19"}[loaded == "drbd drbd_transport_tcp "]
+			})
 			m.Register("modprobe", func(_ *simhost.Machine, c hostio.Cmd) hostio.Result {
 				loaded += c.Argv[1] + " "
 				return hostio.Result{}
@@ -63,7 +80,10 @@ func TestSupport(t *testing.T) {
 		}},
 		"foreign include file": {prepare: func(m *simhost.Machine) {
 			fakeVersions(m, "9.22.0", always("9.2.19"))
-			if err := m.WriteFile(context.Background(), hostio.File{Path: includeFile, Data: []byte("# nothing\n")}); err != nil {
+			if err := m.WriteFile(context.Background(), hostio.File{
+				Path: includeFile,
+				Data: []byte("# nothing\n"),
+			}); err != nil {
 				t.Fatal(err)
 			}
 		}, warning: "was left unchanged"},
@@ -72,7 +92,10 @@ func TestSupport(t *testing.T) {
 			m, _ := drbdMachine()
 			c.prepare(m)
 			got := drbdlayer.New().Support(context.Background(), m)
-			for field, pair := range map[string][2]string{"reasons": {strings.Join(got.Reasons, "\n"), c.reason}, "warnings": {strings.Join(got.Warnings, "\n"), c.warning}} {
+			for field, pair := range map[string][2]string{
+				"reasons":  {strings.Join(got.Reasons, "\n"), c.reason},
+				"warnings": {strings.Join(got.Warnings, "\n"), c.warning},
+			} {
 				if !strings.Contains(pair[0], pair[1]) || (pair[0] == "") != (pair[1] == "") {
 					t.Errorf("%s: %q, want %q", field, pair[0], pair[1])
 				}
@@ -139,7 +162,9 @@ func TestWatch(t *testing.T) {
 		var changes []string
 		ended := make(chan error, 1)
 		go func() {
-			ended <- l.nodes[0].layer.Watch(ctx, l.nodes[0].process, func(name string) { changes = append(changes, name) })
+			ended <- l.nodes[0].layer.Watch(ctx, l.nodes[0].process, func(name string) {
+				changes = append(changes, name)
+			})
 		}()
 		synctest.Wait()
 		if !slices.Equal(changes, []string{""}) {
@@ -177,10 +202,12 @@ func TestWatchReturnsWhenStreamIsLost(t *testing.T) {
 		}
 	})
 	m, _ := drbdMachine()
-	if err := drbdlayer.New().Watch(context.Background(), struct{ hostio.Host }{m}, nil); !errors.Is(err, drbdlayer.ErrNoStream) {
+	if err := drbdlayer.New().Watch(context.Background(), struct{ hostio.Host }{m}, nil); !errors.Is(err,
+		drbdlayer.ErrNoStream) {
 		t.Errorf("error: %v", err)
 	}
-	if err := drbdlayer.New().Watch(context.Background(), simhost.NewMachine("n2"), nil); !errors.Is(err, fs.ErrNotExist) {
+	if err := drbdlayer.New().Watch(context.Background(), simhost.NewMachine("n2"), nil); !errors.Is(err,
+		fs.ErrNotExist) {
 		t.Errorf("error: %v", err)
 	}
 }

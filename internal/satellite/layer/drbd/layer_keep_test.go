@@ -45,7 +45,8 @@ func TestLayerKeepsLastDiskAcrossReboot(t *testing.T) {
 	n.mustRun("lvchange", "--activate", "y", "vg/web_00000")
 	out := n.settle()
 	if out.Released[0] || len(out.Waiting) == 0 || len(n.drbd.Running()) != 1 {
-		t.Errorf("the last UpToDate disk was released after a reboot: released %v, waiting %q", out.Released, out.Waiting)
+		t.Errorf("the last UpToDate disk was released after a reboot: released %v, waiting %q",
+			out.Released, out.Waiting)
 	}
 	if got := n.drbd.Inspect("web", 0).Disk; got == "Diskless" || got == "" {
 		t.Errorf("the disk is %q, so no peer could sync from it", got)
@@ -157,7 +158,8 @@ func TestLayerServesPeersFromKeptDisk(t *testing.T) {
 			t.Errorf("the connection to %s is %s", link.Peer, link.State)
 		}
 	}
-	if got := l.nodes[3].settle().DRBD.Links; len(got) != 2 || got[0].State != "Connected" || got[0].Volumes[0].Disk != "UpToDate" {
+	if got := l.nodes[3].settle().DRBD.Links; len(got) != 2 || got[0].State != "Connected" ||
+		got[0].Volumes[0].Disk != "UpToDate" {
 		t.Errorf("the diskless node lost access to the data: %+v", got)
 	}
 	l.net.HoldResync(false)
@@ -266,7 +268,8 @@ func TestLayerDelaysReattachWithoutUpToDatePeer(t *testing.T) {
 	n.spec.DRBD.Nodes[0].Diskless, n.spec.DRBD.MayKeepDisk = false, false
 	for range 2 { // The second time, the third node is back with stale data.
 		out := n.settle()
-		if got := n.drbd.Inspect("web", 0).Disk; got != "Diskless" || len(out.Waiting) == 0 || !strings.Contains(out.Waiting[0], "repair its disk") {
+		if got := n.drbd.Inspect("web", 0).Disk; got != "Diskless" || len(out.Waiting) == 0 ||
+			!strings.Contains(out.Waiting[0], "repair its disk") {
 			t.Errorf("the disk is %q, waiting for %q", got, out.Waiting)
 		}
 		l.net.HealAll()
@@ -371,7 +374,8 @@ func TestLayerWaitsForPeersThatWereInSync(t *testing.T) {
 	l.net.Isolate("n1")
 	out := n.settle()
 	if out.Released[0] || len(out.Waiting) == 0 || n.drbd.Inspect("web", 0).Disk != "Diskless" {
-		t.Errorf("the disk is %q, released %v, waiting for %q", n.drbd.Inspect("web", 0).Disk, out.Released, out.Waiting)
+		t.Errorf("the disk is %q, released %v, waiting for %q",
+			n.drbd.Inspect("web", 0).Disk, out.Released, out.Waiting)
 	}
 	l.net.HealAll()
 	if out = n.settle(); !out.Released[0] {

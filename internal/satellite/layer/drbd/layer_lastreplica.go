@@ -28,8 +28,11 @@ func (o Observed) deletionBlocker(r *link.Resource) string {
 		return ""
 	}
 	for _, number := range slices.Sorted(maps.Keys(r.DRBD.RemainingPeers)) {
-		if o.State.Devices[number].Disk == drbd.DiskUpToDate && o.peersAwaitData(r.DRBD.RemainingPeers[number], number) {
-			return fmt.Sprintf("The deletion is waiting for another replica to have the data of volume %d: no remaining replica is connected and UpToDate. Bring the node of a remaining replica back online, or activate the replica. Deleting the remaining replicas as well discards the data.", number)
+		if o.State.Devices[number].Disk == drbd.DiskUpToDate &&
+			o.peersAwaitData(r.DRBD.RemainingPeers[number], number) {
+			return fmt.Sprintf("The deletion is waiting for another replica to have the data of volume %d: "+
+				"no remaining replica is connected and UpToDate. Bring the node of a remaining replica back online, "+
+				"or activate the replica. Deleting the remaining replicas as well discards the data.", number)
 		}
 	}
 	return ""

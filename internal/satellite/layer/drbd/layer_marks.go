@@ -108,7 +108,8 @@ func mayResync(w *Wanted, s *State, at peerVolume) bool {
 // failed: the marks remain and are reported as unresolved.
 func marksStep(s *State, at peerVolume, action marksAction) provider.Step {
 	peer, id, volume := s.Connections[at.peer], strconv.Itoa(at.peer), strconv.Itoa(at.volume)
-	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to match the replica on " + peer.Name
+	why := "clear stale out-of-sync marks of volume " + volume + ", which was verified to match the replica on " +
+		peer.Name
 	cmd := hostio.Command("drbdsetup", "invalidate-remote", s.Name, id, volume, "--reset-bitmap=no")
 	switch {
 	case action == marksVerify:

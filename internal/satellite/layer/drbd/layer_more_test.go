@@ -24,7 +24,8 @@ func TestLayerExternalMetadata(t *testing.T) {
 		for _, n := range l.nodes {
 			n.spec.DRBD.Volumes[0].ExternalMeta = true
 			if n.m.DeviceSize(meta) <= 0 {
-				n.mustRun("lvcreate", "--yes", "--name", "web.meta_00000", "--virtualsize", "4096k", "--thinpool", "pool", "vg")
+				n.mustRun("lvcreate", "--yes", "--name", "web.meta_00000", "--virtualsize", "4096k", "--thinpool",
+					"pool", "vg")
 			}
 			for range 3 {
 				in := n.input(false)
@@ -39,7 +40,8 @@ func TestLayerExternalMetadata(t *testing.T) {
 		t.Errorf("disks: %s", got)
 	}
 	last := outs[len(outs)-1]
-	if len(last.Steps) > 0 || last.Devices[0].SizeKiB < labNetKiB || last.Volumes[0].AllocatedKiB != last.Volumes[0].UsableKiB {
+	if len(last.Steps) > 0 || last.Devices[0].SizeKiB < labNetKiB ||
+		last.Volumes[0].AllocatedKiB != last.Volumes[0].UsableKiB {
 		t.Errorf("%+v", last)
 	}
 }
@@ -134,7 +136,10 @@ func TestLayerDeletesReplicaWithMissingSettings(t *testing.T) {
 	if _, err := node.m.ReadFile(context.Background(), labRes); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the resource file still exists: %v", err)
 	}
-	if err := node.m.WriteFile(context.Background(), hostio.File{Path: labRes, Data: []byte("resource web { }")}); err != nil {
+	if err := node.m.WriteFile(context.Background(), hostio.File{
+		Path: labRes,
+		Data: []byte("resource web { }"),
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if _, out, err := node.plan(downInput(true)); err == nil || len(out.Steps) > 0 {

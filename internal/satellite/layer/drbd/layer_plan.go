@@ -91,7 +91,8 @@ func scanAndProbeResults(in layer.Input) (*scanResult, *probeResult, error) {
 	}
 	found, ok := in.Probed.(*probeResult)
 	if !ok || found == nil {
-		return nil, nil, apierror.New(v1.FailImplError, "Resource '%s' was planned without having been probed.", in.Resource.Name)
+		return nil, nil, apierror.New(v1.FailImplError, "Resource '%s' was planned without having been probed.",
+			in.Resource.Name)
 	}
 	return scanned, found, nil
 }
@@ -100,11 +101,20 @@ var localNodeIDPattern = regexp.MustCompile(`\n        node-id ([0-9]+);\n    }\
 
 // buildObserved combines the scan and probe results for a resource.
 func buildObserved(in layer.Input, scanned *scanResult, found *probeResult) Observed {
-	o := Observed{File: found.file, LastApplied: found.lastApplied, RunningSecret: found.shown.Secret, Stalled: found.stalled, Zeroed: found.zeroed, Lower: map[int]Lower{}, Others: scanned.states}
+	o := Observed{
+		File:          found.file,
+		LastApplied:   found.lastApplied,
+		RunningSecret: found.shown.Secret,
+		Stalled:       found.stalled,
+		Zeroed:        found.zeroed,
+		Lower:         map[int]Lower{},
+		Others:        scanned.states,
+	}
 	if s, ok := scanned.states[in.Resource.Name]; ok {
 		// The event stream omits the local node ID. The kernel runs the last applied configuration, so take
 		// the ID from there.
-		if id := localNodeIDPattern.FindSubmatch(found.lastApplied); id != nil && IsManaged(found.lastApplied) && s.NodeID < 0 {
+		if id := localNodeIDPattern.FindSubmatch(found.lastApplied); id != nil && IsManaged(found.lastApplied) &&
+			s.NodeID < 0 {
 			s.NodeID, _ = strconv.Atoi(string(id[1]))
 		}
 		if s.NodeID < 0 {
@@ -140,7 +150,12 @@ func planTakeDown(in layer.Input, scanned *scanResult, found *probeResult, o Obs
 	if blocker := o.deletionBlocker(in.Resource); blocker != "" && !in.Preview {
 		return deferDeletion(view{in: in, w: &w, o: &o}, blocker), nil
 	}
-	out := layer.Output{Steps: layerSteps(w, plan.Steps), Waiting: plan.Waiting, Released: map[int]bool{}, InUse: inUse(o)}
+	out := layer.Output{
+		Steps:    layerSteps(w, plan.Steps),
+		Waiting:  plan.Waiting,
+		Released: map[int]bool{},
+		InUse:    inUse(o),
+	}
 	if len(out.Steps) == 0 {
 		out.Released = releasedVolumes(in.Volumes, o)
 	}

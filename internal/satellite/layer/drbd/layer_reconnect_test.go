@@ -43,10 +43,19 @@ func TestNewVolumeIsPendingAfterDiskFailure(t *testing.T) {
 		"failed":           {map[int]bool{0: true}, false, []int{1}},
 		"failure recorded": {map[int]bool{0: true}, true, nil},
 	} {
-		in := layer.Input{Resource: &link.Resource{Name: "web", DRBD: &link.DRBD{SkipDisk: c.skip, Volumes: []link.DRBDVolume{{Number: 0}, {Number: 1}}}},
-			MayCreate: map[int]bool{1: true}, Lower: map[int]layer.Device{0: {Present: true}, 1: {Present: true}}}
+		in := layer.Input{
+			Resource: &link.Resource{
+				Name: "web",
+				DRBD: &link.DRBD{SkipDisk: c.skip, Volumes: []link.DRBDVolume{{Number: 0}, {Number: 1}}},
+			},
+			MayCreate: map[int]bool{1: true},
+			Lower:     map[int]layer.Device{0: {Present: true}, 1: {Present: true}},
+		}
 		scanned := &scanResult{states: map[string]State{"web": {Devices: map[int]Device{0: {}}}}}
-		if got := pendingVolumes(in, link.DRBDNode{Uname: "n1"}, scanned, &probeResult{file: []byte("#"), failed: c.failed}); !slices.Equal(got, c.want) {
+		if got := pendingVolumes(in, link.DRBDNode{Uname: "n1"}, scanned, &probeResult{
+			file:   []byte("#"),
+			failed: c.failed,
+		}); !slices.Equal(got, c.want) {
 			t.Errorf("%s: pending volumes = %v, want %v", name, got, c.want)
 		}
 	}

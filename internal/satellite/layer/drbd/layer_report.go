@@ -23,16 +23,31 @@ type view struct {
 // output combines the plan with the current state of the resource.
 func (v view) output(plan Outcome) layer.Output {
 	me, _ := v.w.Resource.local()
-	out := layer.Output{Steps: layerSteps(*v.w, plan.Steps), Waiting: plan.Waiting, InUse: inUse(*v.o), DRBD: v.report(plan),
-		Goals: v.keepGoals(plan), Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{},
-		DRBDVolumes: map[int]*link.DRBDVolumeReport{}}
+	out := layer.Output{
+		Steps:       layerSteps(*v.w, plan.Steps),
+		Waiting:     plan.Waiting,
+		InUse:       inUse(*v.o),
+		DRBD:        v.report(plan),
+		Goals:       v.keepGoals(plan),
+		Devices:     map[int]layer.Device{},
+		Volumes:     map[int]link.LayerReport{},
+		Released:    map[int]bool{},
+		Created:     map[int]bool{},
+		DRBDVolumes: map[int]*link.DRBDVolumeReport{},
+	}
 	for _, vol := range v.w.Resource.volumes() {
 		n := vol.Number
 		d, running := v.device(n)
 		metaReady := !me.Diskless && v.isMetadataReady(n)
 		out.Devices[n] = v.upperDevice(vol, d, running)
 		out.Volumes[n] = v.layerReport(vol, d, running)
-		rep := &link.DRBDVolumeReport{Minor: vol.Minor, Quorum: d.Quorum.Pointer(), Open: d.Open.Pointer(), MetaReady: metaReady, Grown: plan.Grown[n]}
+		rep := &link.DRBDVolumeReport{
+			Minor:     vol.Minor,
+			Quorum:    d.Quorum.Pointer(),
+			Open:      d.Open.Pointer(),
+			MetaReady: metaReady,
+			Grown:     plan.Grown[n],
+		}
 		if meta := v.o.Lower[n].Meta; meta.Found {
 			rep.Current = meta.Current.String()
 		}
@@ -82,7 +97,7 @@ func (v view) isMetadataReady(number int) bool {
 		// data.
 		me, _ := v.w.Resource.local()
 		wasAttached := lower.Meta.Found && lower.Meta.NodeID >= 0
-		return lower.hasOwnMetadata(me) || wasAttached && listsDisk(v.o.File, me.Uname, number)
+		return lower.hasOwnMetadata(me) || (wasAttached && listsDisk(v.o.File, me.Uname, number))
 	}
 	return lower.Meta.Found && lower.Meta.NodeID >= 0
 }
@@ -90,11 +105,21 @@ func (v view) isMetadataReady(number int) bool {
 // upperDevice returns the device that is provided to the layer above.
 func (v view) upperDevice(vol Volume, d Device, running bool) layer.Device {
 	lower := v.in.Lower[vol.Number]
-	out := layer.Device{Path: devicePath(vol.Minor), SizeKiB: d.SizeKiB, Present: running && d.SizeKiB > 0, Thin: lower.Thin, ZeroFilled: lower.ZeroFilled,
-		AllocatedKiB: lower.AllocatedKiB, NotReady: running && (d.Disk != drbd.DiskUpToDate || d.Quorum == drbd.No), Open: d.Open == drbd.Yes || running && v.o.State.Role == drbd.RolePrimary}
+	out := layer.Device{
+		Path:         devicePath(vol.Minor),
+		SizeKiB:      d.SizeKiB,
+		Present:      running && d.SizeKiB > 0,
+		Thin:         lower.Thin,
+		ZeroFilled:   lower.ZeroFilled,
+		AllocatedKiB: lower.AllocatedKiB,
+		NotReady:     running && (d.Disk != drbd.DiskUpToDate || d.Quorum == drbd.No),
+		Open:         d.Open == drbd.Yes || (running && v.o.State.Role == drbd.RolePrimary),
+	}
 	if !out.Present && v.in.Preview {
 		out.Planned, out.NotReady = true, false
-		if i := slices.IndexFunc(v.in.Volumes, func(o link.Volume) bool { return o.Number == vol.Number }); i >= 0 && !v.in.Volumes[i].Gross {
+		if i := slices.IndexFunc(v.in.Volumes, func(o link.Volume) bool {
+			return o.Number == vol.Number
+		}); i >= 0 && !v.in.Volumes[i].Gross {
 			out.SizeKiB = v.in.Volumes[i].SizeKiB
 		}
 	}
@@ -102,7 +127,11 @@ func (v view) upperDevice(vol Volume, d Device, running bool) layer.Device {
 }
 
 func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
-	rep := link.LayerReport{Layer: v1.LayerTypeDrbd, AllocatedKiB: v.in.Lower[vol.Number].SizeKiB, BackingPath: v.in.Lower[vol.Number].Path}
+	rep := link.LayerReport{
+		Layer:        v1.LayerTypeDrbd,
+		AllocatedKiB: v.in.Lower[vol.Number].SizeKiB,
+		BackingPath:  v.in.Lower[vol.Number].Path,
+	}
 	if running {
 		rep.DevicePath, rep.UsableKiB, rep.DiskState = devicePath(vol.Minor), d.SizeKiB, d.Disk
 		if slices.Contains(v.failedVolumes(), vol.Number) {
@@ -114,8 +143,13 @@ func (v view) layerReport(vol Volume, d Device, running bool) link.LayerReport {
 
 // report returns the resource-level state.
 func (v view) report(plan Outcome) *link.DRBDReport {
-	rep := &link.DRBDReport{Warnings: plan.Warnings, ConfigApplied: plan.ConfigApplied, Adjusting: plan.Adjusts, Stalled: plan.Stalled,
-		Forgotten: completedForgetRequests(v.in.Resource, v.o, v.w)}
+	rep := &link.DRBDReport{
+		Warnings:      plan.Warnings,
+		ConfigApplied: plan.ConfigApplied,
+		Adjusting:     plan.Adjusts,
+		Stalled:       plan.Stalled,
+		Forgotten:     completedForgetRequests(v.in.Resource, v.o, v.w),
+	}
 	s := v.o.State
 	if s == nil {
 		return rep

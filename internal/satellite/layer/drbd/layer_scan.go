@@ -91,7 +91,12 @@ func (l *Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, 
 		return nil, err
 	}
 	w := Wanted{Dir: resourceDir, Resource: Resource{Name: in.Resource.Name}}
-	p := &probeResult{lower: map[int]Lower{}, slots: map[int]bool{}, knownPeers: map[int]bool{}, shown: RunningConfig{NodeID: -1}}
+	p := &probeResult{
+		lower:      map[int]Lower{},
+		slots:      map[int]bool{},
+		knownPeers: map[int]bool{},
+		shown:      RunningConfig{NodeID: -1},
+	}
 	for path, to := range map[string]*[]byte{w.Path(): &p.file, w.LastAppliedPath(): &p.lastApplied} {
 		if *to, err = readFile(ctx, h, path); err != nil {
 			return nil, err
@@ -153,10 +158,13 @@ func readZeroingRecords(ctx context.Context, h hostio.Host, in layer.Input, w *W
 }
 
 // inspectDisk reads the metadata and the signatures on the backing device of one volume.
-func (p *probeResult) inspectDisk(ctx context.Context, h hostio.Host, in layer.Input, v link.DRBDVolume, attached bool) error {
+func (p *probeResult) inspectDisk(
+	ctx context.Context, h hostio.Host, in layer.Input, v link.DRBDVolume, attached bool,
+) error {
 	dev := in.Lower[v.Number]
 	disk := lowerOf(dev, v)
-	disk.NoStaleData = !v.KeepsData && (isMetadataDeviceZeroed(dev, v) || slices.Contains(in.Resource.Stack, v1.LayerTypeLuks))
+	disk.NoStaleData = !v.KeepsData &&
+		(isMetadataDeviceZeroed(dev, v) || slices.Contains(in.Resource.Stack, v1.LayerTypeLuks))
 	defer func() { p.lower[v.Number] = disk }()
 	if !disk.Present || dev.Planned {
 		return nil
@@ -192,7 +200,13 @@ func (p *probeResult) inspectDisk(ctx context.Context, h hostio.Host, in layer.I
 // and empty.
 func lowerOf(dev layer.Device, v link.DRBDVolume) Lower {
 	present := func(d layer.Device) bool { return d.Present || d.Planned }
-	out := Lower{Present: present(dev), SizeKiB: dev.SizeKiB, InUse: dev.Open, MetaKnown: dev.Planned, SignatureKnown: dev.Planned}
+	out := Lower{
+		Present:        present(dev),
+		SizeKiB:        dev.SizeKiB,
+		InUse:          dev.Open,
+		MetaKnown:      dev.Planned,
+		SignatureKnown: dev.Planned,
+	}
 	if v.ExternalMeta {
 		part := dev.Parts[metaSuffix]
 		out.Present, out.InUse = out.Present && present(part), out.InUse || part.Open
@@ -270,16 +284,18 @@ func show(ctx context.Context, h hostio.Host, name string) (RunningConfig, error
 func scanResultOf(in layer.Input) (*scanResult, error) {
 	scanned, ok := in.Observed.(*scanResult)
 	if !ok || scanned == nil {
-		return nil, apierror.New(v1.FailImplError, "The DRBD layer was called for resource '%s' without a preceding scan.", in.Resource.Name)
+		return nil, apierror.New(v1.FailImplError,
+			"The DRBD layer was called for resource '%s' without a preceding scan.", in.Resource.Name)
 	}
 	if err := scanned.unreadable[in.Resource.Name]; err != nil {
 		return nil, apierror.New(v1.FailUnknownError, "The DRBD state of resource '%s' is unknown.", in.Resource.Name).
-			Because("%v", err).Fix("Check that drbd-utils matches the kernel module. The satellite retries automatically.")
+			Because("%v", err).
+			Fix("Check that drbd-utils matches the kernel module. The satellite retries automatically.")
 	}
 	return scanned, nil
 }
 
 // ignoresDisks reports whether the instruction tells the local node not to use any disks.
 func ignoresDisks(d *link.DRBD, me link.DRBDNode) bool {
-	return me.Diskless && !d.MayKeepDisk || d.SkipDisk
+	return (me.Diskless && !d.MayKeepDisk) || d.SkipDisk
 }

@@ -90,8 +90,18 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 		inUse      bool
 	}{
 		{name: "timeout not yet reached", change: func(*drbdlayer.Observed) {}, waits: true},
-		{name: "the only peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) }, disconnect: "1 --force"},
-		{name: "no peer with a disk", stalled: disk, change: func(o *drbdlayer.Observed) { peer(o, drbd.DiskDiskless, drbd.DiskDiskless) }, waits: true},
+		{
+			name:       "the only peer with a disk",
+			stalled:    disk,
+			change:     func(o *drbdlayer.Observed) { peer(o, drbd.DiskUpToDate, drbd.DiskDiskless) },
+			disconnect: "1 --force",
+		},
+		{
+			name:    "no peer with a disk",
+			stalled: disk,
+			change:  func(o *drbdlayer.Observed) { peer(o, drbd.DiskDiskless, drbd.DiskDiskless) },
+			waits:   true,
+		},
 		{name: "the peer without UpToDate data", stalled: disk, change: func(o *drbdlayer.Observed) {
 			peer(o, drbd.DiskUpToDate, "Inconsistent")
 			o.State.Role = drbd.RolePrimary
@@ -119,24 +129,39 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 			l.Connection = "Connecting"
 			o.State.Connections[2] = l
 		}, disconnect: "1"},
-		{name: "a bitmap exchange", stalled: []drbdlayer.Stall{{Volume: 0, Peer: 2}}, change: func(o *drbdlayer.Observed) {
-			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskUpToDate}
-			o.State.Role = drbd.RolePrimary
-		}, disconnect: "2"},
+		{
+			name:    "a bitmap exchange",
+			stalled: []drbdlayer.Stall{{Volume: 0, Peer: 2}},
+			change: func(o *drbdlayer.Observed) {
+				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskUpToDate}
+				o.State.Role = drbd.RolePrimary
+			},
+			disconnect: "2",
+		},
 		{name: "a resync", stalled: resync, change: func(o *drbdlayer.Observed) {
 			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
 			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
 		}, disconnect: "1 --force"},
-		{name: "a resync to a volume in use, another peer has the data", stalled: resync, change: func(o *drbdlayer.Observed) {
-			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
-			peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
-			o.State.Role = drbd.RolePrimary
-		}, disconnect: "1"},
-		{name: "a resync to a volume in use, no other peer has the data", stalled: resync, change: func(o *drbdlayer.Observed) {
-			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
-			peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
-			o.State.Role = drbd.RolePrimary
-		}, waits: true},
+		{
+			name:    "a resync to a volume in use, another peer has the data",
+			stalled: resync,
+			change: func(o *drbdlayer.Observed) {
+				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
+				peer(o, drbd.DiskUpToDate, drbd.DiskUpToDate)
+				o.State.Role = drbd.RolePrimary
+			},
+			disconnect: "1",
+		},
+		{
+			name:    "a resync to a volume in use, no other peer has the data",
+			stalled: resync,
+			change: func(o *drbdlayer.Observed) {
+				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: "Inconsistent"}
+				peer(o, drbd.DiskUpToDate, drbd.DiskDiskless)
+				o.State.Role = drbd.RolePrimary
+			},
+			waits: true,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := wantWeb()
@@ -159,9 +184,13 @@ func TestStallRecoveryChoosesPeer(t *testing.T) {
 				return
 			}
 			// After a crash at any of these steps, the configuration must be applied again.
-			order := []string{"remove /var/lib/linstor.d/.backup/web.res", "drbdsetup disconnect web " + c.disconnect + " #", "adjust web"}
+			order := []string{"remove /var/lib/linstor.d/.backup/web.res",
+				"drbdsetup disconnect web " + c.disconnect + " #", "adjust web"}
 			if c.inUse {
-				order = []string{order[0], "drbdsetup resource-options web --on-no-data-accessible=suspend-io --on-no-quorum=suspend-io", "drbdsetup disconnect web 1 --force", "drbdsetup connect web 1 #"}
+				order = []string{
+					order[0], "drbdsetup resource-options web --on-no-data-accessible=suspend-io " +
+						"--on-no-quorum=suspend-io", "drbdsetup disconnect web 1 --force", "drbdsetup connect web 1 #",
+				}
 			}
 			at := 0
 			for _, step := range order {
@@ -187,17 +216,23 @@ func TestReconnectPrecedesAdjustWhileSuspended(t *testing.T) {
 	o.LastApplied, o.State.Role = nil, drbd.RolePrimary
 	o.State.Suspended.NoData = true
 	plan := func(connection string) string {
-		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: connection, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}}}
+		o.State.Connections[1] = drbdlayer.Link{
+			Name:       "n2",
+			Connection: connection,
+			Volumes:    map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}},
+		}
 		out, err := drbdlayer.Plan(w, o)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return string(formatPlan(out))
 	}
-	if got := plan(drbd.StandAlone); !strings.Contains(got, "drbdsetup connect web 1 ") || strings.Contains(got, "adjust") {
+	if got := plan(drbd.StandAlone); !strings.Contains(got, "drbdsetup connect web 1 ") ||
+		strings.Contains(got, "adjust") {
 		t.Errorf("StandAlone:\n%s", got)
 	}
-	if got := plan("Connecting"); strings.Contains(got, "drbdsetup") || !strings.Contains(got, "waits: I/O is suspended until") {
+	if got := plan("Connecting"); strings.Contains(got, "drbdsetup") ||
+		!strings.Contains(got, "waits: I/O is suspended until") {
 		t.Errorf("connecting:\n%s", got)
 	}
 	o.State.Role = "Secondary"

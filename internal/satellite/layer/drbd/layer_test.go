@@ -58,7 +58,8 @@ func TestLayerBringsUpWithResync(t *testing.T) {
 	if got := diskStates(outs); got != "UpToDate Inconsistent Inconsistent" {
 		t.Fatalf("disks: %s", got)
 	}
-	if p := outs[0].DRBD.Links[0].Volumes[0]; p.Replication != "SyncSource" || p.OutOfSyncKiB < labNetKiB || p.DonePercent < 0 {
+	if p := outs[0].DRBD.Links[0].Volumes[0]; p.Replication != "SyncSource" || p.OutOfSyncKiB < labNetKiB ||
+		p.DonePercent < 0 {
 		t.Errorf("the sync source reports its peer as %+v", p)
 	}
 	l.net.HoldResync(false)
@@ -161,7 +162,12 @@ func TestLayerGrows(t *testing.T) {
 	}
 	for _, step := range []link.GrowStep{link.GrowMetadata, link.GrowZeroing, link.GrowZeroed, link.GrowUse} {
 		for i, n := range l.nodes {
-			n.spec.DRBD.Volumes[0].Grow = &link.DRBDGrow{Step: step, FromKiB: oldSize, ToKiB: 2 * labNetKiB, IsLeader: i == 0}
+			n.spec.DRBD.Volumes[0].Grow = &link.DRBDGrow{
+				Step:     step,
+				FromKiB:  oldSize,
+				ToKiB:    2 * labNetKiB,
+				IsLeader: i == 0,
+			}
 		}
 		for i, o := range l.settle() {
 			if got := o.DRBDVolumes[0].Grown; got != step {
@@ -288,7 +294,9 @@ func TestLayerForgetsPeers(t *testing.T) {
 	l.nodes = l.nodes[:2]
 	l.each(func(d *link.DRBD) { d.Nodes, d.Forget = d.Nodes[:2], map[int]int64{2: 1} })
 	l.settle()
-	forgets := slices.DeleteFunc(l.nodes[0].commands(), func(c string) bool { return !strings.Contains(c, "forget-peer") })
+	forgets := slices.DeleteFunc(l.nodes[0].commands(), func(c string) bool {
+		return !strings.Contains(c, "forget-peer")
+	})
 	if len(forgets) != 1 {
 		t.Errorf("forget-peer commands = %q, want one", forgets)
 	}

@@ -47,10 +47,28 @@ func buildWanted(in layer.Input, scanned *scanResult, found *probeResult, down b
 	if d == nil {
 		return Wanted{}, missingSettingsError(r).Because("no node ID or TCP port is stored for this replica")
 	}
-	w := Wanted{Tools: scanned.tools, Header: Header{Program: "Holdfast"}, Dir: resourceDir, Down: down, SkipDisk: d.SkipDisk, Reconnect: d.Reconnect, Discard: d.Discard, CancelDiscard: d.Retract,
-		Restart: d.Restart != 0, ForceUpToDate: d.MarkUpToDate, Meta: map[int]MetaWanted{},
-		Resource: Resource{Name: r.Name, Secret: d.Secret, Options: convertOptions(d.Options), Net: convertOptions(d.Net),
-			Disk: convertOptions(d.Disk), Connections: convertConnections(d.Connections), Proxy: convertProxy(d.Proxy)}}
+	w := Wanted{
+		Tools:         scanned.tools,
+		Header:        Header{Program: "Holdfast"},
+		Dir:           resourceDir,
+		Down:          down,
+		SkipDisk:      d.SkipDisk,
+		Reconnect:     d.Reconnect,
+		Discard:       d.Discard,
+		CancelDiscard: d.Retract,
+		Restart:       d.Restart != 0,
+		ForceUpToDate: d.MarkUpToDate,
+		Meta:          map[int]MetaWanted{},
+		Resource: Resource{
+			Name:        r.Name,
+			Secret:      d.Secret,
+			Options:     convertOptions(d.Options),
+			Net:         convertOptions(d.Net),
+			Disk:        convertOptions(d.Disk),
+			Connections: convertConnections(d.Connections),
+			Proxy:       convertProxy(d.Proxy),
+		},
+	}
 	w.Resource.Handlers, w.HandlerWarnings = filterHandlers(convertOptions(d.Handlers), scanned.handlers)
 	me, member := memberOf(r, scanned.uname)
 	w.MayKeep, w.KeepingDisks = d.MayKeepDisk, len(in.Goals) > 0
@@ -97,7 +115,7 @@ func pendingVolumes(in layer.Input, me link.DRBDNode, scanned *scanResult, found
 		dev := in.Lower[v.Number]
 		_, running := scanned.states[in.Resource.Name].Devices[v.Number]
 		isNew := in.MayCreate[v.Number] && !running
-		cannotAttach := unrecordedFailure || !dev.Present && !dev.Planned
+		cannotAttach := unrecordedFailure || (!dev.Present && !dev.Planned)
 		if isNew && cannotAttach && !listsDisk(found.file, me.Uname, v.Number) {
 			out = append(out, v.Number)
 		}
@@ -115,14 +133,19 @@ func notMemberError(r *link.Resource, uname string) error {
 	}
 	return apierror.New(v1.FailInvalidConfig, "This host is not a member of DRBD resource '%s'.", r.Name).
 		Because("its host name (uname -n) is '%s', but the members are %s", uname, strings.Join(names, ", ")).
-		Fix("Restore the previous host name. If the host was renamed on purpose, reconnect the node so that the controller learns the new name.").Ref("RscDfn", r.Name)
+		Fix("Restore the previous host name. If the host was renamed on purpose, "+
+			"reconnect the node so that the controller learns the new name.").Ref("RscDfn", r.Name)
 }
 
 // missingSettingsError returns the error for a replica that has DRBD in its layer stack but no stored DRBD
 // settings.
 func missingSettingsError(r *link.Resource) *apierror.Error {
 	return apierror.New(v1.FailImplError, "Cannot start DRBD for resource '%s'.", r.Name).
-		Fix("If 'resource list -r %s' shows another replica that is UpToDate, run 'resource delete' and then 'resource create' for this node. The replica then gets new DRBD settings and syncs its data from the other replica. Otherwise, restore the controller's database from a backup ('holdfast-controller db import'), because only the original settings match the data. Nothing was changed on the node.", r.Name).Ref("RscDfn", r.Name)
+		Fix("If 'resource list -r %s' shows another replica that is UpToDate, "+
+			"run 'resource delete' and then 'resource create' for this node. "+
+			"The replica then gets new DRBD settings and syncs its data from the other replica. Otherwise, "+
+			"restore the controller's database from a backup ('holdfast-controller db import'), because only the "+
+			"original settings match the data. Nothing was changed on the node.", r.Name).Ref("RscDfn", r.Name)
 }
 
 // placeholderPrefix starts the placeholder path of a device whose real path the lower layer has not reported
@@ -217,7 +240,13 @@ func convertOptions(in []link.DRBDOption) []Option {
 func convertConnections(in []link.DRBDConnection) []Connection {
 	var out []Connection
 	for _, c := range in {
-		next := Connection{A: c.A, B: c.B, Net: convertOptions(c.Net), PeerDevice: convertOptions(c.PeerDevice), Proxy: c.Proxy}
+		next := Connection{
+			A:          c.A,
+			B:          c.B,
+			Net:        convertOptions(c.Net),
+			PeerDevice: convertOptions(c.PeerDevice),
+			Proxy:      c.Proxy,
+		}
 		for nr, opts := range c.Volumes {
 			if next.VolumeOptions == nil {
 				next.VolumeOptions = map[int][]Option{}
@@ -225,7 +254,11 @@ func convertConnections(in []link.DRBDConnection) []Connection {
 			next.VolumeOptions[nr] = convertOptions(opts)
 		}
 		for _, p := range c.Paths {
-			next.Paths = append(next.Paths, Path{Name: p.Name, A: endpointOf(p.AddressA, p.PortA, p.OutsideA), B: endpointOf(p.AddressB, p.PortB, p.OutsideB)})
+			next.Paths = append(next.Paths, Path{
+				Name: p.Name,
+				A:    endpointOf(p.AddressA, p.PortA, p.OutsideA),
+				B:    endpointOf(p.AddressB, p.PortB, p.OutsideB),
+			})
 		}
 		out = append(out, next)
 	}
@@ -236,7 +269,11 @@ func convertProxy(p *link.DRBDProxy) *Proxy {
 	if p == nil {
 		return nil
 	}
-	return &Proxy{Options: convertOptions(p.Options), Compression: p.Compression, CompressionOptions: convertOptions(p.CompressionOptions)}
+	return &Proxy{
+		Options:            convertOptions(p.Options),
+		Compression:        p.Compression,
+		CompressionOptions: convertOptions(p.CompressionOptions),
+	}
 }
 
 // listedPaths returns the disk and metadata paths that a resource file written by this package lists for a

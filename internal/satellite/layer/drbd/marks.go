@@ -79,7 +79,7 @@ func (h *marksHistory) observe(log verifyLog, verifying bool, now time.Time) {
 		h.idleSince = now
 	}
 	started := verifying || log.start != h.startBefore
-	h.ran = h.ran || !h.verified.IsZero() && started
+	h.ran = h.ran || (!h.verified.IsZero() && started)
 }
 
 // provenEqual reports whether a verification started by the satellite found no differences. A verification

@@ -30,7 +30,12 @@ type modelNode struct {
 }
 
 func (m *modelNode) observe() drbdlayer.Observed {
-	o := drbdlayer.Observed{File: m.files[m.want.Path()], LastApplied: m.files[m.want.LastAppliedPath()], Lower: map[int]drbdlayer.Lower{}, Zeroed: map[int][]byte{}}
+	o := drbdlayer.Observed{
+		File:        m.files[m.want.Path()],
+		LastApplied: m.files[m.want.LastAppliedPath()],
+		Lower:       map[int]drbdlayer.Lower{},
+		Zeroed:      map[int][]byte{},
+	}
 	for _, v := range m.want.Resource.Volumes {
 		if record := m.files[m.want.ZeroedPath(v.Number)]; record != nil {
 			o.Zeroed[v.Number] = record
@@ -119,7 +124,13 @@ func (m *modelNode) drbdmeta(argv []string, interrupted bool) {
 		}
 		l.Meta = drbdlayer.Metadata{}
 		if !interrupted {
-			l.Meta = drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: drbd.JustCreated, Bitmap: map[int]drbd.UUID{}}
+			l.Meta = drbdlayer.Metadata{
+				Found:    true,
+				NodeID:   -1,
+				MaxPeers: 7,
+				Current:  drbd.JustCreated,
+				Bitmap:   map[int]drbd.UUID{},
+			}
 			delete(m.mayReplace, n)
 		}
 	case "set-gi":
@@ -163,7 +174,13 @@ func (m *modelNode) adjust(skipDisk, interrupted bool) {
 		m.rt.Fatal("adjust ran without a resource file")
 	}
 	if m.kernel == nil {
-		m.kernel = &drbdlayer.State{Name: r.FullName(), NodeID: 0, Role: "Secondary", Devices: map[int]drbdlayer.Device{}, Connections: map[int]drbdlayer.Link{}}
+		m.kernel = &drbdlayer.State{
+			Name:        r.FullName(),
+			NodeID:      0,
+			Role:        "Secondary",
+			Devices:     map[int]drbdlayer.Device{},
+			Connections: map[int]drbdlayer.Link{},
+		}
 	}
 	peers := map[int]drbdlayer.Node{}
 	me := r.Nodes[0]
@@ -259,7 +276,8 @@ func (m *modelNode) checkMetadata(n int) {
 	switch c.Start {
 	case drbd.StartWinner:
 		for _, peer := range m.want.Resource.Nodes {
-			if peer.Name != m.want.Resource.Local && l.Meta.Bitmap[peer.NodeID] != c.Day0 || l.Meta.Current != c.Random {
+			if (peer.Name != m.want.Resource.Local && l.Meta.Bitmap[peer.NodeID] != c.Day0) ||
+				l.Meta.Current != c.Random {
 				m.rt.Fatalf("volume %d was attached before its generation identifiers were complete", n)
 			}
 		}

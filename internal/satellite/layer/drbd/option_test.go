@@ -31,7 +31,13 @@ func optionFacts(t *testing.T) []optionFact {
 	return out
 }
 
-var sectionOf = map[string]string{"Handlers": "handlers", "Resource": "options", "Net": "net", "Disk": "disk", "PeerDevice": "peer-device"}
+var sectionOf = map[string]string{
+	"Handlers":   "handlers",
+	"Resource":   "options",
+	"Net":        "net",
+	"Disk":       "disk",
+	"PeerDevice": "peer-device",
+}
 
 // TestOptionsKnown checks the option table against the properties that users can set.
 func TestOptionsKnown(t *testing.T) {
@@ -81,7 +87,8 @@ func TestOptionsReal(t *testing.T) {
 
 // Values that older tools reject are omitted with a warning.
 func TestOptionsTooLarge(t *testing.T) {
-	for value, fits := range map[string]bool{"10485760": true, "10M": true, "10485761": false, "11M": false, "128m": false, "20481s": false,
+	for value, fits := range map[string]bool{"10485760": true, "10M": true, "10485761": false, "11M": false,
+		"128m": false, "20481s": false,
 		"20480s": true, "1G": false, "0": true} {
 		for tools, want := range map[*drbd.Tools]bool{&debian: fits, &newest: true} {
 			r := threeNodes()

@@ -207,10 +207,12 @@ func Plan(w Wanted, o Observed) (Outcome, error) {
 	}
 	p := &planner{w: &w, o: &o}
 	if volume := unverifiedVolume(&w, &o); volume >= 0 {
-		p.wait("The DRBD configuration is left unchanged until the identity of the disk of volume %d has been verified.", volume)
+		p.wait("The DRBD configuration is left unchanged until the identity of the disk of volume %d has been "+
+			"verified.", volume)
 		return p.out, nil
 	}
-	for _, stage := range []func() error{p.prepareDisks, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended, p.recoverFromStall, p.apply, p.grow, p.forgetPeers} {
+	for _, stage := range []func() error{p.prepareDisks, p.renderConfig, p.detach, p.reconnect, p.reconnectSuspended,
+		p.recoverFromStall, p.apply, p.grow, p.forgetPeers} {
 		if err := stage(); err != nil {
 			return Outcome{}, err
 		}
@@ -293,7 +295,8 @@ func (p *planner) addWarnings() {
 	for _, n := range p.w.Resource.linkedPeers() {
 		if l, ok := s.Connections[n.NodeID]; ok && l.Connection == drbd.StandAlone && !p.out.Adjusts {
 			p.out.Warnings = append(p.out.Warnings, fmt.Sprintf(
-				"The connection to %s is StandAlone: an administrator disconnected it, or DRBD detected a split brain.", n.Name))
+				"The connection to %s is StandAlone: an administrator disconnected it, or DRBD detected a split brain.",
+				n.Name))
 		}
 	}
 	if s.Suspended.Quorum {
@@ -312,9 +315,11 @@ func (p *planner) forgetPeers() error {
 			continue
 		}
 		if slices.ContainsFunc(p.w.Resource.Nodes, func(n Node) bool { return n.NodeID == id }) {
-			return apierror.New(v1.FailImplError, "Node ID %d of resource '%s' is still a member and cannot be forgotten.", id, p.w.Resource.FullName())
+			return apierror.New(v1.FailImplError,
+				"Node ID %d of resource '%s' is still a member and cannot be forgotten.", id, p.w.Resource.FullName())
 		}
-		p.addCommand(provider.EffectModify, fmt.Sprintf("forget the deleted peer with node ID %d so that it no longer counts toward quorum", id),
+		p.addCommand(provider.EffectModify,
+			fmt.Sprintf("forget the deleted peer with node ID %d so that it no longer counts toward quorum", id),
 			"drbdsetup", "forget-peer", p.w.Resource.FullName(), fmt.Sprint(id))
 		// Older kernels exit with 10 if the peer has already been forgotten.
 		p.out.Steps[len(p.out.Steps)-1].OKExit = []int{10}

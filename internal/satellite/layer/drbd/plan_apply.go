@@ -48,7 +48,8 @@ func (p *planner) detach() error {
 	}
 	for _, v := range p.w.Resource.volumes() {
 		if p.isAttached(v.Number) {
-			p.addCommand(provider.EffectDetach, fmt.Sprintf("detach the disk of volume %d; from now on the data is accessed on the peers", v.Number),
+			p.addCommand(provider.EffectDetach,
+				fmt.Sprintf("detach the disk of volume %d; from now on the data is accessed on the peers", v.Number),
 				"drbdsetup", "detach", strconv.Itoa(v.Minor), "--diskless=yes")
 			// The file keeps listing the disk until its metadata shows that a peer also has the data.
 			p.stop = p.w.MayKeep && !p.w.Preview
@@ -119,7 +120,10 @@ func (p *planner) apply() error {
 	}
 	argv = append(argv, p.w.Resource.FullName())
 	p.addCommand(provider.EffectAttach, why, append(p.drbdadm(), argv...)...)
-	p.out.Steps[len(p.out.Steps)-1].DryRun = &hostio.Cmd{Argv: append([]string{"drbdadm", "--dry-run", "-c", "-"}, argv...), Stdin: p.text}
+	p.out.Steps[len(p.out.Steps)-1].DryRun = &hostio.Cmd{
+		Argv:  append([]string{"drbdadm", "--dry-run", "-c", "-"}, argv...),
+		Stdin: p.text,
+	}
 	if p.attachesWhileRunning() {
 		p.setAttachTimeout()
 	}
@@ -128,7 +132,12 @@ func (p *planner) apply() error {
 }
 
 func (p *planner) writeConfig(path, why string) {
-	p.out.Steps = append(p.out.Steps, provider.Step{Write: &hostio.File{Path: path, Data: p.text, Mode: 0o600}, Why: why, Effect: provider.EffectModify, Bookkeeping: true})
+	p.out.Steps = append(p.out.Steps, provider.Step{
+		Write:       &hostio.File{Path: path, Data: p.text, Mode: 0o600},
+		Why:         why,
+		Effect:      provider.EffectModify,
+		Bookkeeping: true,
+	})
 }
 
 // isApplied reports whether the kernel runs the configuration in the resource file.
@@ -185,7 +194,8 @@ func (p *planner) firstUnreadyPeer(volume int) string {
 func (p *planner) disconnectPrimaries() {
 	for _, id := range slices.Sorted(maps.Keys(p.o.State.Connections)) {
 		if l := p.o.State.Connections[id]; l.Connection == drbd.Connected && l.PeerRole == drbd.RolePrimary {
-			p.addCommand(provider.EffectModify, "disconnect from "+l.Name+" first because it is Primary", "drbdsetup", "disconnect", p.w.Resource.FullName(), fmt.Sprint(id))
+			p.addCommand(provider.EffectModify, "disconnect from "+l.Name+" first because it is Primary", "drbdsetup",
+				"disconnect", p.w.Resource.FullName(), fmt.Sprint(id))
 		}
 	}
 }
@@ -211,7 +221,8 @@ func planDown(w *Wanted, o *Observed) (Outcome, error) {
 		path string
 		text []byte
 		why  string
-	}{{w.LastAppliedPath(), o.LastApplied, "remove the copy of the applied DRBD configuration"}, {w.Path(), o.File, "remove the DRBD resource file"}} {
+	}{{w.LastAppliedPath(), o.LastApplied, "remove the copy of the applied DRBD configuration"},
+		{w.Path(), o.File, "remove the DRBD resource file"}} {
 		if f.text != nil {
 			p.out.Steps = append(p.out.Steps, provider.Step{Remove: f.path, Why: f.why, Effect: provider.EffectDestroy})
 		}
@@ -236,8 +247,11 @@ func Fallback(w Wanted, o Observed) []provider.Step {
 	if !IsManaged(o.LastApplied) || bytes.Equal(o.File, o.LastApplied) {
 		return nil
 	}
-	return []provider.Step{{Write: &hostio.File{Path: w.Path(), Data: o.LastApplied, Mode: 0o600}, Effect: provider.EffectModify,
-		Why: "restore the last configuration that DRBD accepted"}}
+	return []provider.Step{{
+		Write:  &hostio.File{Path: w.Path(), Data: o.LastApplied, Mode: 0o600},
+		Effect: provider.EffectModify,
+		Why:    "restore the last configuration that DRBD accepted",
+	}}
 }
 
 // mayAttach reports whether the disk of a volume may be attached in this round.

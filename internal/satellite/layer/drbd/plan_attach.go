@@ -35,7 +35,8 @@ func (p *planner) volumesToAttachInUse() []int {
 // the peer considers the connection broken, which would cause I/O errors. To prevent that, I/O is set to
 // suspend instead of fail until the configuration is applied again after the attach.
 func (p *planner) attachInUse(volumes []int) {
-	p.addCommand(provider.EffectModify, "apply the DRBD configuration without attaching disks", p.adjustSkipDiskCommand()...)
+	p.addCommand(provider.EffectModify, "apply the DRBD configuration without attaching disks",
+		p.adjustSkipDiskCommand()...)
 	p.suspendInsteadOfFailing("suspend I/O instead of failing it if the connection breaks during the attach")
 	for _, n := range volumes {
 		p.addCommand(provider.EffectAttach, fmt.Sprintf("attach the disk of volume %d", n),
@@ -62,6 +63,7 @@ func restoreIOPolicy(w *Wanted, o *Observed) []provider.Step {
 	if len(p.volumesToAttachInUse()) == 0 {
 		return nil
 	}
-	p.addCommand(provider.EffectModify, "restore the configured behavior on loss of data or quorum", p.adjustSkipDiskCommand()...)
+	p.addCommand(provider.EffectModify, "restore the configured behavior on loss of data or quorum",
+		p.adjustSkipDiskCommand()...)
 	return p.out.Steps
 }

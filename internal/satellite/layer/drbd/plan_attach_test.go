@@ -18,7 +18,12 @@ func TestAttachInUse(t *testing.T) {
 	plan := func(role, disk string) string {
 		w := wantWeb()
 		o := running(t, w)
-		o.Lower[0] = drbdlayer.Lower{Present: true, SizeKiB: 8192, MetaKnown: true, Meta: drbdlayer.Metadata{Found: true, NodeID: 0, MaxPeers: 7, Current: 0x99}}
+		o.Lower[0] = drbdlayer.Lower{
+			Present:   true,
+			SizeKiB:   8192,
+			MetaKnown: true,
+			Meta:      drbdlayer.Metadata{Found: true, NodeID: 0, MaxPeers: 7, Current: 0x99},
+		}
 		o.State.Role, o.State.Devices[0] = role, drbdlayer.Device{Minor: 1000, Disk: disk}
 		out, err := drbdlayer.Plan(w, o)
 		if err != nil {
@@ -38,7 +43,8 @@ func TestAttachInUse(t *testing.T) {
 	if strings.Contains(got, "write /var/lib/linstor.d/.backup/web.res") {
 		t.Errorf("the configuration is marked as applied:\n%s", got)
 	}
-	if got := plan("Secondary", drbd.DiskDiskless); strings.Contains(got, "suspend-io") || !strings.Contains(got, "adjust web") {
+	if got := plan("Secondary", drbd.DiskDiskless); strings.Contains(got, "suspend-io") ||
+		!strings.Contains(got, "adjust web") {
 		t.Errorf("not in use:\n%s", got)
 	}
 	if got := plan(drbd.RolePrimary, drbd.DiskUpToDate); strings.Contains(got, "attach") {
@@ -53,7 +59,8 @@ func TestLayerAttachesInUse(t *testing.T) {
 	l.settle()
 	n := l.nodes[1]
 	suspendsIO := func() bool {
-		r, err := hostio.RunChecked(context.Background(), n.m.Observer(), hostio.Command("drbdsetup", "show", "--json", "web"))
+		r, err := hostio.RunChecked(context.Background(), n.m.Observer(),
+			hostio.Command("drbdsetup", "show", "--json", "web"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,8 @@ func (p *planner) prepareDisks() error {
 	}
 	if p.w.SkipDisk {
 		p.skipDisk = true
-		p.out.Warnings = append(p.out.Warnings, "The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers.")
+		p.out.Warnings = append(p.out.Warnings,
+			"The backing devices are not used (DrbdOptions/SkipDisk). All reads and writes go to peers.")
 	}
 	for _, v := range p.w.Resource.volumes() {
 		if p.isAttached(v.Number) || v.NoDisk {
@@ -31,7 +32,11 @@ func (p *planner) prepareDisks() error {
 		l := p.o.Lower[v.Number]
 		if l.Present && !p.w.SkipDisk && p.mustDelayReattach(v.Number) {
 			p.notReady = append(p.notReady, v.Number)
-			p.wait("The disk of volume %d stays detached: it was detached earlier, other replicas may have newer data, and no connected peer is UpToDate. Bring the node that was used last back online, or repair its disk. Only if that node's data is permanently lost, delete its replica; this replica then no longer waits to be compared with it.", v.Number)
+			p.wait("The disk of volume %d stays detached: it was detached earlier, "+
+				"other replicas may have newer data, and no connected peer is UpToDate. "+
+				"Bring the node that was used last back online, or repair its disk. "+
+				"Only if that node's data is permanently lost, delete its replica; "+
+				"this replica then no longer waits to be compared with it.", v.Number)
 			continue
 		}
 		if l.Present && !p.w.SkipDisk {
@@ -42,7 +47,8 @@ func (p *planner) prepareDisks() error {
 		}
 		p.skipDisk = true
 		if !p.w.SkipDisk {
-			p.wait("The backing device of volume %d, %s, does not exist yet.%s", v.Number, v.BackingPath, p.staysDownMessage())
+			p.wait("The backing device of volume %d, %s, does not exist yet.%s",
+				v.Number, v.BackingPath, p.staysDownMessage())
 		}
 		if !listsDisk(p.o.File, p.localNode().Uname, v.Number) {
 			p.notReady = append(p.notReady, v.Number)
@@ -63,7 +69,9 @@ func (p *planner) staysDownMessage() string {
 	if p.o.File == nil || p.o.State != nil {
 		return ""
 	}
-	return " DRBD stays down until it does, because peers would count this node's vote as if it had the data. If the disk is lost, set DrbdOptions/SkipDisk to True on the replica to access the data over the network, or delete the replica."
+	return " DRBD stays down until it does, because peers would count this node's vote as if it had the data. " +
+		"If the disk is lost, set DrbdOptions/SkipDisk to True on the replica to access the data over the network, " +
+		"or delete the replica."
 }
 
 // prepareKeptDisk prepares to attach a disk that is due for removal, so that peers can sync its data. A disk
@@ -89,7 +97,7 @@ func (p *planner) prepareKeptDisk(v Volume) {
 	hasNoMetadata := l.Present && l.MetaKnown && !l.Meta.Found
 	empty := hasNoMetadata && !listsDisk(p.o.File, p.localNode().Uname, v.Number)
 	unusable := l.Present || l.Failed || p.w.SkipDisk
-	if empty || unusable && p.o.peerHasData(v.Number) {
+	if empty || (unusable && p.o.peerHasData(v.Number)) {
 		p.notReady = append(p.notReady, v.Number)
 		return
 	}
@@ -101,7 +109,8 @@ func (p *planner) prepareKeptDisk(v Volume) {
 func (p *planner) prepareMetadata(v Volume) error {
 	l := p.o.Lower[v.Number]
 	if !l.MetaKnown {
-		return p.diskError(v, "it could not be checked for DRBD metadata", "Run drbdmeta dump-md to find the cause. Nothing is changed until the check succeeds.")
+		return p.diskError(v, "it could not be checked for DRBD metadata",
+			"Run drbdmeta dump-md to find the cause. Nothing is changed until the check succeeds.")
 	}
 	create := p.w.Meta[v.Number].Create
 	if !l.Meta.Found {
@@ -114,7 +123,8 @@ func (p *planner) prepareMetadata(v Volume) error {
 		return err
 	}
 	if l.Meta.NeedsMove {
-		p.addCommand(provider.EffectModify, fmt.Sprintf("move the metadata of volume %d to the end of its enlarged device", v.Number),
+		p.addCommand(provider.EffectModify,
+			fmt.Sprintf("move the metadata of volume %d to the end of its enlarged device", v.Number),
 			p.metaCommand(v, "check-resize")...)
 	}
 	if create != nil && l.Meta.IsFresh() {
@@ -145,11 +155,13 @@ func (l Lower) hasUnusedMetadata() bool {
 func (p *planner) validateMetadata(v Volume, l Lower, create *Create) error {
 	me, m := p.localNode(), l.Meta
 	if m.NodeID >= 0 && m.NodeID != me.NodeID {
-		return p.diskError(v, fmt.Sprintf("its metadata was written with node ID %d, but this replica has node ID %d", m.NodeID, me.NodeID),
+		return p.diskError(v, fmt.Sprintf("its metadata was written with node ID %d, but this replica has node ID %d",
+			m.NodeID, me.NodeID),
 			"The device holds the data of another replica. Find out where it came from before you use it.")
 	}
 	if need := len(p.diskfulPeers()); m.MaxPeers < need {
-		return p.diskError(v, fmt.Sprintf("its metadata has %d peer slots, but there are %d diskful peers", m.MaxPeers, need),
+		return p.diskError(v, fmt.Sprintf("its metadata has %d peer slots, but there are %d diskful peers",
+			m.MaxPeers, need),
 			"Delete this replica and recreate it with enough peer slots.")
 	}
 	if create == nil || listsDisk(p.o.File, me.Uname, v.Number) {
@@ -158,7 +170,8 @@ func (p *planner) validateMetadata(v Volume, l Lower, create *Create) error {
 	if p.matchesGrant(create, m) || l.hasOwnMetadata(me) {
 		return nil
 	}
-	return p.diskError(v, fmt.Sprintf("it should be new, but has foreign metadata (current UUID %s, device UUID %s)", m.Current, m.DeviceUUID),
+	return p.diskError(v, fmt.Sprintf("it should be new, but has foreign metadata (current UUID %s, device UUID %s)",
+		m.Current, m.DeviceUUID),
 		"If the data on the device is not needed, remove the metadata with drbdmeta wipe-md.")
 }
 
@@ -201,7 +214,8 @@ func (p *planner) createInitialMetadata(v Volume, l Lower, create *Create) error
 			"Check that this is the correct device. If peers have the data, delete this replica and recreate it.")
 	case create.KeepsData:
 	case !l.SignatureKnown:
-		return p.diskError(v, "it could not be checked for existing data", "Run blkid -p to find the cause. Nothing is written until the check succeeds.")
+		return p.diskError(v, "it could not be checked for existing data",
+			"Run blkid -p to find the cause. Nothing is written until the check succeeds.")
 	case l.Signature != "":
 		return p.diskError(v, "it holds other data: "+l.Signature, "If the data is not needed, remove it with wipefs.")
 	}
@@ -219,8 +233,10 @@ func (p *planner) createMetadata(v Volume, c Create, replace bool) error {
 	if p.o.Lower[v.Number].InUse {
 		// This error code has a grace period: the host's udev opens every new device, and a container cannot
 		// wait for udev.
-		return apierror.New(v1.FailInUse, "Cannot use backing device %s of volume %d of resource '%s'.", v.BackingPath, v.Number, p.w.Resource.FullName()).
-			Because("it is open on the node").Fix("Use lsblk or fuser to find out what is using it.").Ref("RscDfn", p.w.Resource.Name)
+		return apierror.New(v1.FailInUse, "Cannot use backing device %s of volume %d of resource '%s'.",
+			v.BackingPath, v.Number, p.w.Resource.FullName()).
+			Because("it is open on the node").
+			Fix("Use lsblk or fuser to find out what is using it.").Ref("RscDfn", p.w.Resource.Name)
 	}
 	argv, err := p.createMDCommand(v)
 	if err != nil {
@@ -231,9 +247,11 @@ func (p *planner) createMetadata(v Volume, c Create, replace bool) error {
 		why = fmt.Sprintf("replace the DRBD metadata of volume %d that was copied along with its data", v.Number)
 		switch {
 		case c.Replace == nil && !c.Reinitialize && !c.KeepsData:
-			why = fmt.Sprintf("replace the DRBD metadata of volume %d, which was created for an earlier request and never used", v.Number)
+			why = fmt.Sprintf("replace the DRBD metadata of volume %d, which was created for an earlier request and "+
+				"never used", v.Number)
 		case c.Reinitialize:
-			why = fmt.Sprintf("replace the DRBD metadata of volume %d that is left over from its removed disk", v.Number)
+			why = fmt.Sprintf("replace the DRBD metadata of volume %d that is left over from its removed disk",
+				v.Number)
 		}
 	}
 	p.addCommand(provider.EffectCreate, why, argv...)
@@ -248,13 +266,16 @@ func (p *planner) createMDCommand(v Volume) ([]string, error) {
 	}
 	argv := p.metaCommand(v, "create-md")
 	if m.ALStripes != drbd.DefaultALStripes || m.ALStripeSizeKiB != drbd.DefaultALStripeSizeKiB {
-		argv = append(argv, "--al-stripes", strconv.Itoa(m.ALStripes), "--al-stripe-size-kB", strconv.Itoa(m.ALStripeSizeKiB))
+		argv = append(argv, "--al-stripes", strconv.Itoa(m.ALStripes), "--al-stripe-size-kB",
+			strconv.Itoa(m.ALStripeSizeKiB))
 	}
 	if m.BitmapBlockKiB != drbd.DefaultBitmapBlockKiB {
 		if !p.w.Tools.Utils.AtLeast(drbd.SinceBitmapBlock) {
-			return nil, apierror.New(v1.FailInvalidConfig, "Volume %d of resource '%s' cannot have a bitmap block size of %d KiB on this node.",
+			return nil, apierror.New(v1.FailInvalidConfig,
+				"Volume %d of resource '%s' cannot have a bitmap block size of %d KiB on this node.",
 				v.Number, p.w.Resource.FullName(), m.BitmapBlockKiB).
-				Because("this requires drbd-utils %s, but the node has %s", drbd.SinceBitmapBlock, p.w.Tools.Utils).Fix("Update drbd-utils, or use 4 KiB.")
+				Because("this requires drbd-utils %s, but the node has %s", drbd.SinceBitmapBlock, p.w.Tools.Utils).
+				Fix("Update drbd-utils, or use 4 KiB.")
 		}
 		argv = append(argv, "--bitmap-block-size", strconv.Itoa(m.BitmapBlockKiB<<10))
 	}
@@ -265,7 +286,9 @@ func (p *planner) setInitialGIs(v Volume, c Create) error {
 	invalidDay0 := c.Start != drbd.StartFull && !c.Day0.Usable()
 	invalidRandom := c.Start == drbd.StartWinner && (!c.Random.Usable() || c.Random == c.Day0)
 	if invalidDay0 || invalidRandom {
-		return apierror.New(v1.FailImplError, "The initial generation identifiers of volume %d of resource '%s' are invalid.", v.Number, p.w.Resource.FullName()).
+		return apierror.New(v1.FailImplError,
+			"The initial generation identifiers of volume %d of resource '%s' are invalid.",
+			v.Number, p.w.Resource.FullName()).
 			Because("initial sync mode %s was requested with the UUIDs %s and %s", c.Start, c.Day0, c.Random)
 	}
 	var peers []int
@@ -275,7 +298,9 @@ func (p *planner) setInitialGIs(v Volume, c Create) error {
 	for _, g := range drbd.StartGIs(c.Start, p.localNode().NodeID, peers, c.Day0, c.Random) {
 		argv := p.metaCommand(v, "set-gi")
 		argv = append(argv[:2:2], append([]string{"--node-id", strconv.Itoa(g.NodeID)}, argv[2:]...)...)
-		p.addCommand(provider.EffectCreate, fmt.Sprintf("set the initial generation identifiers of volume %d for node ID %d", v.Number, g.NodeID), append(argv, g.Arg)...)
+		p.addCommand(provider.EffectCreate,
+			fmt.Sprintf("set the initial generation identifiers of volume %d for node ID %d", v.Number, g.NodeID),
+			append(argv, g.Arg)...)
 	}
 	return nil
 }
@@ -293,7 +318,8 @@ func (p *planner) metaCommand(v Volume, command string) []string {
 
 func (p *planner) diskError(v Volume, cause, fix string) error {
 	return apierror.New(v1.FailInvalidResourceState, "Cannot use backing device %s of volume %d of resource '%s'.",
-		v.BackingPath, v.Number, p.w.Resource.FullName()).Because("%s", cause).Fix("%s", fix).Ref("RscDfn", p.w.Resource.Name)
+		v.BackingPath, v.Number, p.w.Resource.FullName()).Because("%s", cause).
+		Fix("%s", fix).Ref("RscDfn", p.w.Resource.Name)
 }
 
 // listsDisk reports whether a resource file written by this package lists a disk for a host's volume.

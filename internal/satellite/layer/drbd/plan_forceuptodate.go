@@ -33,7 +33,8 @@ func (p *planner) forceUpToDate(s *State) {
 		p.addCommand(provider.EffectModify, "disconnect from "+n.Name+" so that DRBD compares the data on reconnect",
 			"drbdsetup", "disconnect", name, strconv.Itoa(n.NodeID))
 	}
-	p.addCommand(provider.EffectModify, "force the data to UpToDate: all replicas are connected, identical and Outdated",
+	p.addCommand(provider.EffectModify,
+		"force the data to UpToDate: all replicas are connected, identical and Outdated",
 		"drbdsetup", "primary", name, "--force")
 	demote()
 	for _, n := range diskful {
@@ -50,7 +51,7 @@ func (p *planner) allOutdated(s *State) bool {
 	outdated := false
 	for _, v := range p.w.Resource.volumes() {
 		d, ok := s.Devices[v.Number]
-		if !ok || d.Disk != drbd.DiskOutdated && d.Disk != drbd.DiskUpToDate {
+		if !ok || (d.Disk != drbd.DiskOutdated && d.Disk != drbd.DiskUpToDate) {
 			return false
 		}
 		outdated = outdated || d.Disk == drbd.DiskOutdated

@@ -38,16 +38,56 @@ func TestForceUpToDate(t *testing.T) {
 		want          []string
 	}{
 		{name: "all outdated", want: []string{disconnect, force, demote, reconnect}},
-		{name: "the only diskful replica", change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{Name: "n2", Connection: drbd.Connected}, drbd.DiskDiskless)}, disklessPeers: true, want: []string{force, demote}},
+		{
+			name: "the only diskful replica",
+			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+				Name:       "n2",
+				Connection: drbd.Connected,
+			}, drbd.DiskDiskless)},
+			disklessPeers: true,
+			want:          []string{force, demote},
+		},
 		{name: "not requested", notRequested: true},
 		{name: "in use", change: []func(*drbdlayer.Observed){disk(outdated, drbd.Yes)}},
-		{name: "a peer is UpToDate", change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{Name: "n2", Connection: drbd.Connected}, drbd.DiskUpToDate)}},
-		{name: "a peer is Inconsistent", change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{Name: "n2", Connection: drbd.Connected}, "Inconsistent")}},
-		{name: "a peer is offline", change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{Name: "n2", Connection: "Connecting"}, "DUnknown")}},
-		{name: "a peer is in use", change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{Name: "n2", Connection: drbd.Connected, PeerRole: drbd.RolePrimary}, outdated)}},
+		{
+			name: "a peer is UpToDate",
+			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+				Name:       "n2",
+				Connection: drbd.Connected,
+			}, drbd.DiskUpToDate)},
+		},
+		{
+			name: "a peer is Inconsistent",
+			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+				Name:       "n2",
+				Connection: drbd.Connected,
+			}, "Inconsistent")},
+		},
+		{
+			name: "a peer is offline",
+			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+				Name:       "n2",
+				Connection: "Connecting",
+			}, "DUnknown")},
+		},
+		{
+			name: "a peer is in use",
+			change: []func(*drbdlayer.Observed){peer(1, drbdlayer.Link{
+				Name:       "n2",
+				Connection: drbd.Connected,
+				PeerRole:   drbd.RolePrimary,
+			}, outdated)},
+		},
 		{name: "done", change: []func(*drbdlayer.Observed){disk(drbd.DiskUpToDate, drbd.No)}},
-		{name: "interrupted after the promotion", change: []func(*drbdlayer.Observed){role(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.No)}, want: []string{demote}},
-		{name: "opened after the promotion", change: []func(*drbdlayer.Observed){role(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.Yes)}},
+		{
+			name:   "interrupted after the promotion",
+			change: []func(*drbdlayer.Observed){role(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.No)},
+			want:   []string{demote},
+		},
+		{
+			name:   "opened after the promotion",
+			change: []func(*drbdlayer.Observed){role(drbd.RolePrimary), disk(drbd.DiskUpToDate, drbd.Yes)},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := wantWeb()
@@ -55,7 +95,7 @@ func TestForceUpToDate(t *testing.T) {
 			w.ForceUpToDate = !c.notRequested
 			for i := range w.Resource.Nodes {
 				n := &w.Resource.Nodes[i]
-				n.Diskless = n.Diskless || c.disklessPeers && n.Name != w.Resource.Local
+				n.Diskless = n.Diskless || (c.disklessPeers && n.Name != w.Resource.Local)
 			}
 			disk(outdated, drbd.No)(&o)
 			for _, n := range w.Resource.Nodes {
@@ -75,7 +115,8 @@ func TestForceUpToDate(t *testing.T) {
 				if s.Cmd == nil {
 					continue
 				}
-				if line := strings.Join(s.Cmd.Argv, " "); slices.Contains([]string{disconnect, force, demote, reconnect}, line) {
+				if line := strings.Join(s.Cmd.Argv,
+					" "); slices.Contains([]string{disconnect, force, demote, reconnect}, line) {
 					got = append(got, line)
 				}
 			}

@@ -24,7 +24,8 @@ func checkOwnership(w *Wanted, o *Observed) error {
 		if text != nil && !IsManaged(text) && !containsSecret(text, w.Resource.Secret) {
 			return apierror.New(v1.FailExistsResource, "The file %s does not belong to Holdfast.", path).
 				Because("it neither starts with Holdfast's header nor contains the resource's shared secret").
-				Fix("If the existing resource '%s' on this node is not needed, move the file elsewhere.", name).Ref("RscDfn", w.Resource.Name)
+				Fix("If the existing resource '%s' on this node is not needed, move the file elsewhere.",
+					name).Ref("RscDfn", w.Resource.Name)
 		}
 	}
 	if o.State == nil || o.File != nil || o.LastApplied != nil {
@@ -33,9 +34,11 @@ func checkOwnership(w *Wanted, o *Observed) error {
 	if len(w.Resource.Secret) >= minSecretLen && o.RunningSecret == w.Resource.Secret {
 		return nil
 	}
-	return apierror.New(v1.FailExistsResource, "This node runs a DRBD resource '%s' that does not belong to Holdfast.", name).
+	return apierror.New(v1.FailExistsResource, "This node runs a DRBD resource '%s' that does not belong to Holdfast.",
+		name).
 		Because("it is in the kernel, but %s does not exist and its shared secret does not match", w.Path()).
-		Fix("Use another name, or run drbdsetup down %s if the existing resource is not needed.", name).Ref("RscDfn", w.Resource.Name)
+		Fix("Use another name, or run drbdsetup down %s if the existing resource is not needed.",
+			name).Ref("RscDfn", w.Resource.Name)
 }
 
 // unverifiedVolume applies to a resource that is running from files written by other software, such as
@@ -103,12 +106,16 @@ func checkRunningIdentity(w *Wanted, s *State) error {
 	if why == "" {
 		return nil
 	}
-	f := apierror.New(v1.FailInvalidResourceState, "The running resource '%s' does not match its configuration.", w.Resource.FullName()).
+	f := apierror.New(v1.FailInvalidResourceState, "The running resource '%s' does not match its configuration.",
+		w.Resource.FullName()).
 		Because("%s, and DRBD cannot change this while the resource is up", why).Ref("RscDfn", w.Resource.Name)
 	if s.hasOnlyUpToDateReplica() {
-		return f.Fix("Leave it running: it has the newest known data, which no peer has. If the controller's database was restored from an older backup, restore the newest backup. Otherwise, first connect a peer and wait until it is UpToDate.")
+		return f.Fix("Leave it running: it has the newest known data, which no peer has. " +
+			"If the controller's database was restored from an older backup, restore the newest backup. Otherwise, " +
+			"first connect a peer and wait until it is UpToDate.")
 	}
-	return f.Fix("Stop the processes that use it and run drbdsetup down %s. It is then brought up with the desired configuration.", w.Resource.FullName())
+	return f.Fix("Stop the processes that use it and run drbdsetup down %s. "+
+		"It is then brought up with the desired configuration.", w.Resource.FullName())
 }
 
 // hasOnlyUpToDateReplica reports whether some volume is UpToDate on this node but not on any connected peer.
@@ -125,18 +132,22 @@ func deviceConflict(w *Wanted, other State) error {
 	for _, v := range w.Resource.Volumes {
 		for _, d := range other.Devices {
 			if d.Backing != "" && (d.Backing == v.BackingPath || d.Backing == v.MetaPath) {
-				return apierror.New(v1.FailInvalidResourceState, "Cannot use backing device %s of volume %d of resource '%s'.",
+				return apierror.New(v1.FailInvalidResourceState,
+					"Cannot use backing device %s of volume %d of resource '%s'.",
 					d.Backing, v.Number, w.Resource.FullName()).
 					Because("DRBD resource '%s' uses it", other.Name).
-					Fix("Find out why two resources use the same device. Nothing is changed until the conflict is resolved.").Ref("RscDfn", w.Resource.Name)
+					Fix("Find out why two resources use the same device. "+
+						"Nothing is changed until the conflict is resolved.").Ref("RscDfn", w.Resource.Name)
 			}
 			if d.Minor != v.Minor {
 				continue
 			}
-			return apierror.New(v1.FailInvalidMinorNumber, "Volume %d of resource '%s' cannot use minor number %d on this node.",
+			return apierror.New(v1.FailInvalidMinorNumber,
+				"Volume %d of resource '%s' cannot use minor number %d on this node.",
 				v.Number, w.Resource.FullName(), v.Minor).
 				Because("resource '%s' uses that minor number", other.Name).
-				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, exclude its minor numbers with the property MinorNrAutoRange.", other.Name, other.Name).
+				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, "+
+					"exclude its minor numbers with the property MinorNrAutoRange.", other.Name, other.Name).
 				Ref("RscDfn", w.Resource.Name)
 		}
 	}
@@ -158,9 +169,11 @@ func portConflict(w *Wanted, other State) error {
 			if !local[key.Local] {
 				continue
 			}
-			return apierror.New(v1.FailInvalidTCPPort, "Resource '%s' cannot use the address %s on this node.", w.Resource.FullName(), key.Local).
+			return apierror.New(v1.FailInvalidTCPPort, "Resource '%s' cannot use the address %s on this node.",
+				w.Resource.FullName(), key.Local).
 				Because("resource '%s' uses it", other.Name).
-				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, block its port with the property TcpPortsBlocked.", other.Name, other.Name).
+				Fix("If '%s' is not needed, run drbdsetup down %s. Otherwise, "+
+					"block its port with the property TcpPortsBlocked.", other.Name, other.Name).
 				Ref("RscDfn", w.Resource.Name)
 		}
 	}

@@ -87,10 +87,13 @@ func (p *planner) moveMetadata(v Volume, d Device, g *link.DRBDGrow) bool {
 		return false
 	}
 	if d.SizeKiB == g.FromKiB {
-		p.resize(v.Number, fmt.Sprintf("grow volume %d slightly so that DRBD moves its metadata to the new end of the devices", v.Number),
+		p.resize(v.Number,
+			fmt.Sprintf("grow volume %d slightly so that DRBD moves its metadata to the new end of the devices",
+				v.Number),
 			fmt.Sprintf("--size=%dK", g.FromKiB+drbd.MoveKiB), "--assume-clean")
 	}
-	p.resize(v.Number, fmt.Sprintf("undo the temporary size change: volume %d keeps %d KiB until all nodes are ready", v.Number, g.FromKiB),
+	p.resize(v.Number, fmt.Sprintf("undo the temporary size change: volume %d keeps %d KiB until all nodes are ready",
+		v.Number, g.FromKiB),
 		fmt.Sprintf("--size=%dK", g.FromKiB))
 	return false
 }
@@ -127,11 +130,22 @@ func (p *planner) zeroNewArea(v Volume, d Device, g *link.DRBDGrow) bool {
 		return true
 	}
 	// dd outlives a satellite that is killed. The lock makes the next dd wait until it has finished.
-	c := hostio.Command("flock", p.w.zeroingLockPath(v.Number), "dd", "if=/dev/zero", "of="+v.BackingPath, "bs=1M", "iflag=fullblock,count_bytes", "oflag=direct,seek_bytes",
-		"conv=notrunc,fsync", "seek="+strconv.FormatInt(g.FromKiB<<10, 10), "count="+strconv.FormatInt((to-g.FromKiB)<<10, 10), "status=none")
+	c := hostio.Command("flock", p.w.zeroingLockPath(v.Number), "dd", "if=/dev/zero", "of="+v.BackingPath, "bs=1M",
+		"iflag=fullblock,count_bytes", "oflag=direct,seek_bytes",
+		"conv=notrunc,fsync", "seek="+strconv.FormatInt(g.FromKiB<<10, 10),
+		"count="+strconv.FormatInt((to-g.FromKiB)<<10, 10), "status=none")
 	p.out.Steps = append(p.out.Steps,
-		provider.Step{Cmd: &c, Effect: provider.EffectModify, Why: fmt.Sprintf("zero the area after volume %d, from %d KiB to %d KiB, before the volume grows into it", v.Number, g.FromKiB, to)},
-		provider.Step{Write: &hostio.File{Path: p.w.ZeroedPath(v.Number), Data: record, Mode: 0o600}, Effect: provider.EffectModify, Why: "record that the area has been zeroed"})
+		provider.Step{
+			Cmd:    &c,
+			Effect: provider.EffectModify,
+			Why: fmt.Sprintf("zero the area after volume %d, from %d KiB to %d KiB, before the volume grows into it",
+				v.Number, g.FromKiB, to),
+		},
+		provider.Step{
+			Write:  &hostio.File{Path: p.w.ZeroedPath(v.Number), Data: record, Mode: 0o600},
+			Effect: provider.EffectModify,
+			Why:    "record that the area has been zeroed",
+		})
 	return false
 }
 
@@ -158,7 +172,8 @@ func (p *planner) growVolume(v Volume, d Device, g *link.DRBDGrow) bool {
 		return true
 	}
 	if p.mayResize(v.Number, d) {
-		p.resize(v.Number, fmt.Sprintf("grow volume %d to %d KiB; the new area is identical on all nodes", v.Number, g.ToKiB), "--assume-clean")
+		p.resize(v.Number, fmt.Sprintf("grow volume %d to %d KiB; the new area is identical on all nodes",
+			v.Number, g.ToKiB), "--assume-clean")
 	}
 	return false
 }
@@ -178,7 +193,8 @@ func (p *planner) mayResize(volume int, d Device) bool {
 
 func (p *planner) resize(volume int, why string, options ...string) {
 	argv := append(append(p.drbdadm(), "--"), options...)
-	p.addCommand(provider.EffectModify, why, append(argv, "resize", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), volume))...)
+	p.addCommand(provider.EffectModify, why,
+		append(argv, "resize", fmt.Sprintf("%s/%d", p.w.Resource.FullName(), volume))...)
 }
 
 // ZeroedPath returns the path of the record of which area of a volume has been zeroed.
@@ -196,6 +212,14 @@ func (p *planner) removeZeroingRecord(volume int) {
 		return
 	}
 	p.out.Steps = append(p.out.Steps,
-		provider.Step{Remove: p.w.zeroingLockPath(volume), Effect: provider.EffectModify, Why: fmt.Sprintf("remove the zeroing lock of volume %d", volume)},
-		provider.Step{Remove: p.w.ZeroedPath(volume), Effect: provider.EffectModify, Why: fmt.Sprintf("remove the zeroing record of volume %d", volume)})
+		provider.Step{
+			Remove: p.w.zeroingLockPath(volume),
+			Effect: provider.EffectModify,
+			Why:    fmt.Sprintf("remove the zeroing lock of volume %d", volume),
+		},
+		provider.Step{
+			Remove: p.w.ZeroedPath(volume),
+			Effect: provider.EffectModify,
+			Why:    fmt.Sprintf("remove the zeroing record of volume %d", volume),
+		})
 }

@@ -16,8 +16,10 @@ import (
 // diskful, count its vote, and continue with the stale data until it learns of the change.
 func (p *planner) isolateOfflinePeers() {
 	for _, n := range p.diskfulPeers() {
-		if l, ok := p.o.State.Connections[n.NodeID]; ok && l.Connection != drbd.Connected && l.Connection != drbd.StandAlone {
-			p.addCommand(provider.EffectModify, "isolate "+n.Name+" before detaching the disk, because it is not connected and may have stale data",
+		if l, ok := p.o.State.Connections[n.NodeID]; ok && l.Connection != drbd.Connected &&
+			l.Connection != drbd.StandAlone {
+			p.addCommand(provider.EffectModify,
+				"isolate "+n.Name+" before detaching the disk, because it is not connected and may have stale data",
 				"drbdsetup", "disconnect", p.w.Resource.FullName(), strconv.Itoa(n.NodeID))
 		}
 	}
@@ -32,7 +34,8 @@ func (p *planner) keepPeersIsolated(r *Resource) {
 	}
 	for _, n := range p.diskfulPeers() {
 		if p.isIsolated(n) {
-			r.Connections = withIsolatedConnection(r.Connections, p.localNode(), n, r.connection(p.localNode().Name, n.Name))
+			r.Connections = withIsolatedConnection(r.Connections, p.localNode(), n,
+				r.connection(p.localNode().Name, n.Name))
 		}
 	}
 }
@@ -69,7 +72,10 @@ func (p *planner) wasDetached(volume int) bool {
 // never connect.
 func withIsolatedConnection(all []Connection, me, peer Node, c Connection) []Connection {
 	local := Endpoint{Addr: netip.MustParseAddr(drbd.PlaceholderLocalAddress), Port: me.Endpoint.Port}
-	remote := Endpoint{Addr: netip.MustParseAddr(drbd.PlaceholderPeerAddress(peer.NodeID, int(local.Port))), Port: drbd.PlaceholderPort}
+	remote := Endpoint{
+		Addr: netip.MustParseAddr(drbd.PlaceholderPeerAddress(peer.NodeID, int(local.Port))),
+		Port: drbd.PlaceholderPort,
+	}
 	c.Proxy, c.Paths = false, []Path{{Name: drbd.PlaceholderPath, A: local, B: remote}}
 	others := slices.DeleteFunc(slices.Clone(all), func(o Connection) bool {
 		forward := o.A == me.Name && o.B == peer.Name

@@ -16,9 +16,22 @@ import (
 // planning again always reaches the desired state. The model fails the test on any harmful step.
 func TestPlanConverges(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := &drbdlayer.Wanted{Dir: "/res", Tools: debian, MayKeep: true, Meta: map[int]drbdlayer.MetaWanted{}, Resource: drbdlayer.Resource{Name: "web", Secret: "s3cr3ts3cr3t", Local: "a",
-			Nodes: []drbdlayer.Node{{Name: "a", Uname: "a", Endpoint: endpoint("10.0.0.1", 7000)}}}}
-		m := &modelNode{rt: rt, want: w, files: map[string][]byte{}, lower: map[int]*drbdlayer.Lower{}, mayReplace: map[int]bool{}, nextUUID: 0x1000}
+		w := &drbdlayer.Wanted{
+			Dir:     "/res",
+			Tools:   debian,
+			MayKeep: true,
+			Meta:    map[int]drbdlayer.MetaWanted{},
+			Resource: drbdlayer.Resource{Name: "web", Secret: "s3cr3ts3cr3t", Local: "a",
+				Nodes: []drbdlayer.Node{{Name: "a", Uname: "a", Endpoint: endpoint("10.0.0.1", 7000)}}},
+		}
+		m := &modelNode{
+			rt:         rt,
+			want:       w,
+			files:      map[string][]byte{},
+			lower:      map[int]*drbdlayer.Lower{},
+			mayReplace: map[int]bool{},
+			nextUUID:   0x1000,
+		}
 		addPeer(w, 1, false)
 		addVolume(m, 0)
 		for i := range rapid.IntRange(1, 8).Draw(rt, "changes") {
@@ -35,19 +48,32 @@ func TestPlanConverges(t *testing.T) {
 }
 
 func addPeer(w *drbdlayer.Wanted, id int, diskless bool) {
-	w.Resource.Nodes = append(w.Resource.Nodes, drbdlayer.Node{Name: fmt.Sprint("p", id), Uname: fmt.Sprint("p", id), NodeID: id, Diskless: diskless,
-		Endpoint: endpoint(fmt.Sprintf("10.0.0.%d", id+1), 7000)})
+	w.Resource.Nodes = append(w.Resource.Nodes, drbdlayer.Node{
+		Name:     fmt.Sprint("p", id),
+		Uname:    fmt.Sprint("p", id),
+		NodeID:   id,
+		Diskless: diskless,
+		Endpoint: endpoint(fmt.Sprintf("10.0.0.%d", id+1), 7000),
+	})
 }
 
 // addVolume adds a new volume with an empty backing device and a grant to create its metadata.
 func addVolume(m *modelNode, n int) {
-	m.want.Resource.Volumes = append(m.want.Resource.Volumes, drbdlayer.Volume{Number: n, Minor: 1000 + n, BackingPath: fmt.Sprintf("/dev/vg/web_%05d", n)})
+	m.want.Resource.Volumes = append(m.want.Resource.Volumes, drbdlayer.Volume{
+		Number:      n,
+		Minor:       1000 + n,
+		BackingPath: fmt.Sprintf("/dev/vg/web_%05d", n),
+	})
 	grant(m, n)
 }
 
 func grant(m *modelNode, n int) {
 	m.lower[n] = &drbdlayer.Lower{Present: true, SizeKiB: 8192, MetaKnown: true, SignatureKnown: true}
-	c := &drbdlayer.Create{Start: rapid.SampledFrom([]drbd.Start{drbd.StartWinner, drbd.StartSkip, drbd.StartFull}).Draw(m.rt, "start"), Day0: 0xD0, Random: 0xABCDE0}
+	c := &drbdlayer.Create{
+		Start:  rapid.SampledFrom([]drbd.Start{drbd.StartWinner, drbd.StartSkip, drbd.StartFull}).Draw(m.rt, "start"),
+		Day0:   0xD0,
+		Random: 0xABCDE0,
+	}
 	if rapid.Bool().Draw(m.rt, "snapshot") {
 		// The device is a copy of a device that was in use, including its metadata.
 		m.lower[n].Meta = drbdlayer.Metadata{Found: true, NodeID: 5, MaxPeers: 7, Current: 0x5000, DeviceUUID: 0x5002}
@@ -60,7 +86,8 @@ func grant(m *modelNode, n int) {
 func applyRandomChange(rt *rapid.T, m *modelNode) {
 	w := m.want
 	me := &w.Resource.Nodes[0]
-	switch kind := rapid.SampledFrom([]string{"disk", "add peer", "remove peer", "add volume", "remove volume", "down", "reboot", "skip", "grow", "option", "offline grow"}).Draw(rt, "change"); {
+	switch kind := rapid.SampledFrom([]string{"disk", "add peer", "remove peer", "add volume", "remove volume", "down",
+		"reboot", "skip", "grow", "option", "offline grow"}).Draw(rt, "change"); {
 	case kind == "down":
 		w.Down = !w.Down
 		clearGrants(m)
@@ -89,7 +116,10 @@ func applyRandomChange(rt *rapid.T, m *modelNode) {
 	case kind == "offline grow" && !me.Diskless:
 		m.kernel, m.lower[0].Meta.NeedsMove = nil, true
 	default:
-		w.Resource.Options = []drbdlayer.Option{{Name: "quorum", Value: rapid.SampledFrom([]string{"off", "majority", "3"}).Draw(rt, "quorum")}}
+		w.Resource.Options = []drbdlayer.Option{{
+			Name:  "quorum",
+			Value: rapid.SampledFrom([]string{"off", "majority", "3"}).Draw(rt, "quorum"),
+		}}
 	}
 }
 
@@ -113,7 +143,7 @@ func nextGrow(m *modelNode) {
 // clearGrants simulates the controller withdrawing the grants for disks that have been in use.
 func clearGrants(m *modelNode) {
 	for n, meta := range m.want.Meta {
-		if l := m.lower[n]; l == nil || l.Meta.NodeID == 0 && l.Meta.Found {
+		if l := m.lower[n]; l == nil || (l.Meta.NodeID == 0 && l.Meta.Found) {
 			m.want.Meta[n] = drbdlayer.MetaWanted{}
 		} else {
 			m.want.Meta[n] = drbdlayer.MetaWanted{Create: meta.Create}
@@ -219,7 +249,8 @@ func checkSettled(rt *rapid.T, m *modelNode) {
 		case w.SkipDisk:
 		case !m.isAttached(v.Number):
 			rt.Fatalf("volume %d has no disk", v.Number)
-		case isAtGrowStep(w, v.Number, link.GrowUse) && m.kernel.Devices[v.Number].SizeKiB < w.Meta[v.Number].Grow.ToKiB:
+		case isAtGrowStep(w, v.Number, link.GrowUse) &&
+			m.kernel.Devices[v.Number].SizeKiB < w.Meta[v.Number].Grow.ToKiB:
 			rt.Fatalf("volume %d has not grown", v.Number)
 		case isAtGrowStep(w, v.Number, link.GrowZeroing) && m.files[w.ZeroedPath(v.Number)] == nil:
 			rt.Fatalf("the new area of volume %d was not zeroed", v.Number)

@@ -70,11 +70,13 @@ func (p *planner) staysDetached(volume int, m Metadata) bool {
 
 // anyPeerWasInSync reports whether, according to its metadata, some peer had all data of a detached disk.
 func (p *planner) anyPeerWasInSync(m Metadata) bool {
-	return slices.ContainsFunc(p.diskfulPeers(), func(n Node) bool { return slices.Contains(m.Slots, n.NodeID) && m.Bitmap[n.NodeID] == 0 })
+	return slices.ContainsFunc(p.diskfulPeers(), func(n Node) bool {
+		return slices.Contains(m.Slots, n.NodeID) && m.Bitmap[n.NodeID] == 0
+	})
 }
 
 // recreatesMetadata reports whether the grant asks for new metadata in place of the metadata on l.
 func (p *planner) recreatesMetadata(volume int, l Lower, create *Create) bool {
-	fresh := create.Reinitialize || create.KeepsData && !listsDisk(p.o.File, p.localNode().Uname, volume)
-	return create.Replace != nil || fresh && !l.hasOwnMetadata(p.localNode())
+	fresh := create.Reinitialize || (create.KeepsData && !listsDisk(p.o.File, p.localNode().Uname, volume))
+	return create.Replace != nil || (fresh && !l.hasOwnMetadata(p.localNode()))
 }

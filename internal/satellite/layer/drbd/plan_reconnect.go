@@ -36,7 +36,8 @@ func (p *planner) reconnect() error {
 			continue
 		}
 		if !discard && slices.Contains(p.w.RecentReconnects, n.NodeID) {
-			p.wait("The connection to %s dropped again immediately after reconnecting. It will be retried later.", n.Name)
+			p.wait("The connection to %s dropped again immediately after reconnecting. It will be retried later.",
+				n.Name)
 			continue
 		}
 		// Do not wait for a disk that is itself waiting for a peer to compare with.
@@ -53,11 +54,15 @@ func (p *planner) reconnect() error {
 		}
 		argv := []string{"drbdsetup", "connect", p.w.Resource.FullName(), fmt.Sprint(n.NodeID)}
 		if s.InUse() {
-			return apierror.New(v1.FailInUse, "Resource '%s' on this node cannot discard its data in favor of the data on %s.", p.w.Resource.FullName(), n.Name).
+			return apierror.New(v1.FailInUse,
+				"Resource '%s' on this node cannot discard its data in favor of the data on %s.",
+				p.w.Resource.FullName(), n.Name).
 				Because("it is in use on this node").
 				Fix("Unmount it or stop the processes that use it.").Ref("RscDfn", p.w.Resource.Name)
 		}
-		p.addCommand(provider.EffectDestroy, fmt.Sprintf("reconnect to %s and sync from it, discarding the data that was written only on this node", n.Name),
+		p.addCommand(provider.EffectDestroy,
+			fmt.Sprintf("reconnect to %s and sync from it, discarding the data that was written only on this node",
+				n.Name),
 			append(argv, "--discard-my-data")...)
 		p.out.Steps[len(p.out.Steps)-1].Destructive = true
 	}
@@ -83,7 +88,8 @@ func (p *planner) cancelDiscard(s *State) {
 		}
 		p.removeLastApplied()
 		for _, verb := range []string{"disconnect", "del-peer"} {
-			p.addCommand(provider.EffectModify, fmt.Sprintf("cancel discarding local data in favor of %s, which could not be reached in time", n.Name),
+			p.addCommand(provider.EffectModify,
+				fmt.Sprintf("cancel discarding local data in favor of %s, which could not be reached in time", n.Name),
 				"drbdsetup", verb, p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
 		}
 	}
@@ -107,12 +113,16 @@ func (p *planner) restart(s *State) {
 	}
 	p.stop, p.out.Restarts = true, true
 	p.removeLastApplied()
-	p.addCommand(provider.EffectModify, "restart the resource because no replica still has the data that this node has seen", "drbdsetup", "down", p.w.Resource.FullName())
+	p.addCommand(provider.EffectModify,
+		"restart the resource because no replica still has the data that this node has seen", "drbdsetup", "down",
+		p.w.Resource.FullName())
 }
 
 // hasStaleVolume reports whether this node sees any volume of a connected peer as not UpToDate.
 func (p *planner) hasStaleVolume(l Link) bool {
-	return slices.ContainsFunc(p.w.Resource.volumes(), func(v Volume) bool { return l.Volumes[v.Number].Disk != drbd.DiskUpToDate })
+	return slices.ContainsFunc(p.w.Resource.volumes(), func(v Volume) bool {
+		return l.Volumes[v.Number].Disk != drbd.DiskUpToDate
+	})
 }
 
 // firstDetachedVolume returns a volume whose disk should be attached but is not, or -1 if there is none.

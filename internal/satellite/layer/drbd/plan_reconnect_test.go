@@ -32,36 +32,85 @@ func TestReconnect(t *testing.T) {
 		{name: "not requested", state: drbd.StandAlone, change: request(nil, nil)},
 		{name: "another peer", state: drbd.StandAlone, change: request([]int{2}, []int{2})},
 		{name: "reconnect", state: drbd.StandAlone, change: request([]int{1}, nil), want: []string{reconnect}},
-		{name: "reconnect in use", state: drbd.StandAlone, role: drbd.RolePrimary, change: request([]int{1}, nil), want: []string{reconnect}},
+		{
+			name:   "reconnect in use",
+			state:  drbd.StandAlone,
+			role:   drbd.RolePrimary,
+			change: request([]int{1}, nil),
+			want:   []string{reconnect},
+		},
 		{name: "discard", state: drbd.StandAlone, change: request(nil, []int{1}), want: []string{discard}},
-		{name: "discard takes precedence", state: drbd.StandAlone, change: request([]int{1}, []int{1}), want: []string{discard}},
-		{name: "discard in use", state: drbd.StandAlone, role: drbd.RolePrimary, change: request(nil, []int{1}), wantCode: v1.FailInUse},
+		{
+			name:   "discard takes precedence",
+			state:  drbd.StandAlone,
+			change: request([]int{1}, []int{1}),
+			want:   []string{discard},
+		},
+		{
+			name:     "discard in use",
+			state:    drbd.StandAlone,
+			role:     drbd.RolePrimary,
+			change:   request(nil, []int{1}),
+			wantCode: v1.FailInUse,
+		},
 		{name: "connected", state: drbd.Connected, change: request([]int{1}, []int{1})},
-		{name: "connected and in use", state: drbd.Connected, role: drbd.RolePrimary, change: request([]int{1}, []int{1})},
-		{name: "during the backoff", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Reconnect, w.RecentReconnects = []int{1}, []int{1} }},
-		{name: "discard during the backoff", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Discard, w.RecentReconnects = []int{1}, []int{1} }, want: []string{discard}},
+		{
+			name:   "connected and in use",
+			state:  drbd.Connected,
+			role:   drbd.RolePrimary,
+			change: request([]int{1}, []int{1}),
+		},
+		{
+			name:  "during the backoff",
+			state: drbd.StandAlone,
+			change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+				w.Reconnect, w.RecentReconnects = []int{1}, []int{1}
+			},
+		},
+		{
+			name:  "discard during the backoff",
+			state: drbd.StandAlone,
+			change: func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+				w.Discard, w.RecentReconnects = []int{1}, []int{1}
+			},
+			want: []string{discard},
+		},
 		{name: "connecting", state: "Connecting", change: request([]int{1}, []int{1})},
-		{name: "before the disk is attached", state: drbd.StandAlone, change: func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-			w.Reconnect = []int{1}
-			o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskDiskless}
-			o.Lower[0] = drbdlayer.Lower{Present: true, SizeKiB: 8192, MetaKnown: true, Meta: drbdlayer.Metadata{Found: true, NodeID: 0, MaxPeers: 7, Current: 0x99}}
-		}},
+		{
+			name:  "before the disk is attached",
+			state: drbd.StandAlone,
+			change: func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+				w.Reconnect = []int{1}
+				o.State.Devices[0] = drbdlayer.Device{Minor: 1000, Disk: drbd.DiskDiskless}
+				o.Lower[0] = drbdlayer.Lower{
+					Present:   true,
+					SizeKiB:   8192,
+					MetaKnown: true,
+					Meta:      drbdlayer.Metadata{Found: true, NodeID: 0, MaxPeers: 7, Current: 0x99},
+				}
+			},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := wantWeb()
 			o := running(t, w)
-			o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: c.state, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}}}
+			o.State.Connections[1] = drbdlayer.Link{
+				Name:       "n2",
+				Connection: c.state,
+				Volumes:    map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}},
+			}
 			if c.role != "" {
 				o.State.Role = c.role
 			}
 			c.change(&w, &o)
 			out, err := drbdlayer.Plan(w, o)
-			if f, ok := apierror.As(err); (c.wantCode != 0) != ok || ok && f.Code != c.wantCode {
+			if f, ok := apierror.As(err); (c.wantCode != 0) != ok || (ok && f.Code != c.wantCode) {
 				t.Fatalf("unexpected error result: %v", err)
 			}
 			var got []string
 			for _, s := range out.Steps {
-				if s.Cmd == nil || !slices.Contains(s.Cmd.Argv, "connect") && !slices.Contains(s.Cmd.Argv, "del-peer") {
+				if s.Cmd == nil ||
+					(!slices.Contains(s.Cmd.Argv, "connect") && !slices.Contains(s.Cmd.Argv, "del-peer")) {
 					continue
 				}
 				got = append(got, strings.Join(s.Cmd.Argv, " "))
@@ -69,7 +118,8 @@ func TestReconnect(t *testing.T) {
 					t.Errorf("%v: destructive is %v", s.Cmd.Argv, s.Destructive)
 				}
 			}
-			if adjusts := strings.Contains(string(formatPlan(out)), "adjust web"); slices.Contains(c.want, reconnect) && !adjusts {
+			if adjusts := strings.Contains(string(formatPlan(out)), "adjust web"); slices.Contains(c.want, reconnect) &&
+				!adjusts {
 				t.Errorf("the connection is not recreated:\n%s", formatPlan(out))
 			}
 			if !slices.Equal(got, c.want) {
@@ -91,7 +141,11 @@ func TestCancelDiscard(t *testing.T) {
 		w := wantWeb()
 		w.CancelDiscard = []int{1}
 		o := running(t, w)
-		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: state, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}}}
+		o.State.Connections[1] = drbdlayer.Link{
+			Name:       "n2",
+			Connection: state,
+			Volumes:    map[int]drbdlayer.PeerDevice{0: {Disk: "DUnknown"}},
+		}
 		if state == "" {
 			delete(o.State.Connections, 1)
 		}

@@ -32,12 +32,15 @@ func (p *planner) dropInvalidResyncAfter(r *Resource) {
 // filterResyncAfter removes an invalid resync-after option from the options of one volume. Volume -1 means
 // the resource-level options.
 func (p *planner) filterResyncAfter(opts []Option, volume int) []Option {
-	i := slices.IndexFunc(opts, func(o Option) bool { return o.Name == resyncAfter && !p.isOtherLocalVolume(o.Value, volume) })
+	i := slices.IndexFunc(opts, func(o Option) bool {
+		return o.Name == resyncAfter && !p.isOtherLocalVolume(o.Value, volume)
+	})
 	if i < 0 {
 		return opts
 	}
 	p.out.Warnings = append(p.out.Warnings, fmt.Sprintf(
-		"DRBD disk option %s is omitted: '%s' is not another DRBD volume on this node.", resyncAfter, oneLine(opts[i].Value)))
+		"DRBD disk option %s is omitted: '%s' is not another DRBD volume on this node.",
+		resyncAfter, oneLine(opts[i].Value)))
 	return slices.Delete(slices.Clone(opts), i, i+1)
 }
 
@@ -53,7 +56,9 @@ func (p *planner) isOtherLocalVolume(target string, volume int) bool {
 		return false
 	}
 	if name == p.w.Resource.FullName() {
-		return volume >= 0 && number != volume && slices.ContainsFunc(p.w.Resource.Volumes, func(v Volume) bool { return v.Number == number })
+		return volume >= 0 && number != volume && slices.ContainsFunc(p.w.Resource.Volumes, func(v Volume) bool {
+			return v.Number == number
+		})
 	}
 	other, ok := p.o.Others[name]
 	if !ok {

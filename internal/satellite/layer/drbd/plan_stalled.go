@@ -27,7 +27,8 @@ func (p *planner) recoverFromStall() error {
 		case stall == suspendedStall:
 		case p.shouldTolerate(stall):
 			p.out.Stalled = true
-			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will be reconnected once the volume is no longer in use, or once another node has all of its data.",
+			p.wait("The resync of volume %d from %s has stalled, and the volume is in use on this node. The peer will "+
+				"be reconnected once the volume is no longer in use, or once another node has all of its data.",
 				stall.Volume, p.o.State.Connections[stall.Peer].Name)
 		default:
 			p.out.Stalled = true
@@ -52,7 +53,8 @@ func (p *planner) reconnectStalled(stall Stall) {
 	case stall.RemainingKiB > 0:
 		reason, p.out.RestartedResync = fmt.Sprintf("the resync of volume %d has stalled", stall.Volume), &stall
 	case stall.Peer == localDisk:
-		id, reason = p.leastNeededPeer(), fmt.Sprintf("the disk of volume %d is waiting for a reply that was lost", stall.Volume)
+		id, reason = p.leastNeededPeer(), fmt.Sprintf("the disk of volume %d is waiting for a reply that was lost",
+			stall.Volume)
 	}
 	l, ok := p.o.State.Connections[id]
 	if !ok {
@@ -81,7 +83,8 @@ func (p *planner) reconnectInUse(id int, peer, reason string) {
 	name, node := p.w.Resource.FullName(), fmt.Sprint(id)
 	p.removeLastApplied()
 	p.suspendInsteadOfFailing("suspend I/O instead of failing it while the connection to " + peer + " is reestablished")
-	p.addCommand(provider.EffectModify, fmt.Sprintf("disconnect from %s: %s", peer, reason), "drbdsetup", "disconnect", name, node, "--force")
+	p.addCommand(provider.EffectModify, fmt.Sprintf("disconnect from %s: %s", peer, reason), "drbdsetup", "disconnect",
+		name, node, "--force")
 	p.addCommand(provider.EffectModify, "reconnect to "+peer, "drbdsetup", "connect", name, node)
 	p.stop = true
 }
@@ -89,7 +92,8 @@ func (p *planner) reconnectInUse(id int, peer, reason string) {
 // suspendInsteadOfFailing makes DRBD suspend I/O instead of failing it when data or quorum is lost. Applying
 // the configuration again restores the configured behavior.
 func (p *planner) suspendInsteadOfFailing(why string) {
-	p.addCommand(provider.EffectModify, why, "drbdsetup", "resource-options", p.w.Resource.FullName(), "--on-no-data-accessible=suspend-io", "--on-no-quorum=suspend-io")
+	p.addCommand(provider.EffectModify, why, "drbdsetup", "resource-options", p.w.Resource.FullName(),
+		"--on-no-data-accessible=suspend-io", "--on-no-quorum=suspend-io")
 }
 
 // reconnectSuspended handles a resource whose I/O is suspended because a connection was dropped and whose
@@ -114,7 +118,8 @@ func (p *planner) reconnectSuspended() error {
 	}
 	for _, n := range linked {
 		if s.Connections[n.NodeID].Connection == drbd.StandAlone {
-			p.addCommand(provider.EffectModify, "reconnect to "+n.Name+" so that I/O can resume", "drbdsetup", "connect", p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
+			p.addCommand(provider.EffectModify, "reconnect to "+n.Name+" so that I/O can resume", "drbdsetup",
+				"connect", p.w.Resource.FullName(), fmt.Sprint(n.NodeID))
 		}
 	}
 	p.wait("I/O is suspended until a peer with the data reconnects.")

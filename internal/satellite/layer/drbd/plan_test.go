@@ -20,25 +20,52 @@ import (
 
 // wantWeb returns the desired state of the first replica of a resource, with the grant to create it.
 func wantWeb() drbdlayer.Wanted {
-	return drbdlayer.Wanted{Resource: threeNodes(), Tools: debian, Header: drbdlayer.Header{Program: "holdfast", Version: "1.0"}, Dir: "/var/lib/linstor.d",
-		Meta: map[int]drbdlayer.MetaWanted{0: {Create: &drbdlayer.Create{Start: drbd.StartSkip, Day0: 0xABCDEF0123456780, Random: 0x1122334455667788}}}}
+	return drbdlayer.Wanted{
+		Resource: threeNodes(),
+		Tools:    debian,
+		Header:   drbdlayer.Header{Program: "holdfast", Version: "1.0"},
+		Dir:      "/var/lib/linstor.d",
+		Meta: map[int]drbdlayer.MetaWanted{
+			0: {Create: &drbdlayer.Create{Start: drbd.StartSkip, Day0: 0xABCDEF0123456780, Random: 0x1122334455667788}},
+		},
+	}
 }
 
 // emptyDisk returns the observed state before any step has run.
 func emptyDisk() drbdlayer.Observed {
-	return drbdlayer.Observed{Lower: map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192, MetaKnown: true, SignatureKnown: true}}}
+	return drbdlayer.Observed{
+		Lower: map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192, MetaKnown: true, SignatureKnown: true}},
+	}
 }
 
 // running returns the observed state of a resource that is in the desired state.
 func running(t testing.TB, w drbdlayer.Wanted) drbdlayer.Observed {
 	t.Helper()
 	text := renderConfig(t, w.Resource, w.Tools).Text
-	state := drbdlayer.State{Name: "web", NodeID: 0, Role: "Secondary", Devices: map[int]drbdlayer.Device{0: {Minor: 1000, Disk: drbd.DiskUpToDate, SizeKiB: 8000}},
+	state := drbdlayer.State{
+		Name:    "web",
+		NodeID:  0,
+		Role:    "Secondary",
+		Devices: map[int]drbdlayer.Device{0: {Minor: 1000, Disk: drbd.DiskUpToDate, SizeKiB: 8000}},
 		Connections: map[int]drbdlayer.Link{
-			1: {Name: "n2", Connection: drbd.Connected, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: drbd.DiskUpToDate}}},
-			2: {Name: "n3", Connection: drbd.Connected, Volumes: map[int]drbdlayer.PeerDevice{0: {Disk: drbd.DiskDiskless}}},
-		}}
-	return drbdlayer.Observed{File: text, LastApplied: text, State: &state, Lower: map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192}}}
+			1: {
+				Name:       "n2",
+				Connection: drbd.Connected,
+				Volumes:    map[int]drbdlayer.PeerDevice{0: {Disk: drbd.DiskUpToDate}},
+			},
+			2: {
+				Name:       "n3",
+				Connection: drbd.Connected,
+				Volumes:    map[int]drbdlayer.PeerDevice{0: {Disk: drbd.DiskDiskless}},
+			},
+		},
+	}
+	return drbdlayer.Observed{
+		File:        text,
+		LastApplied: text,
+		State:       &state,
+		Lower:       map[int]drbdlayer.Lower{0: {Present: true, SizeKiB: 8192}},
+	}
 }
 
 func formatPlan(out drbdlayer.Outcome) []byte {
@@ -85,16 +112,25 @@ var planCases = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 	"new-external": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		*o = emptyDisk()
 		w.Resource.Volumes[0].MetaPath = "/dev/vg/web.meta_00000"
-		w.Meta[0] = drbdlayer.MetaWanted{Create: &drbdlayer.Create{Start: drbd.StartFull}, Layout: drbd.MetaLayout{Peers: 3, ALStripes: 2, ALStripeSizeKiB: 64}}
+		w.Meta[0] = drbdlayer.MetaWanted{
+			Create: &drbdlayer.Create{Start: drbd.StartFull},
+			Layout: drbd.MetaLayout{Peers: 3, ALStripes: 2, ALStripeSizeKiB: 64},
+		}
 	},
 	"restored": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		*o = emptyDisk()
-		o.Lower[0] = drbdlayer.Lower{Present: true, MetaKnown: true, Meta: drbdlayer.Metadata{Found: true, NodeID: 3, MaxPeers: 7, Current: 0x99, DeviceUUID: 0x77}}
+		o.Lower[0] = drbdlayer.Lower{
+			Present:   true,
+			MetaKnown: true,
+			Meta:      drbdlayer.Metadata{Found: true, NodeID: 3, MaxPeers: 7, Current: 0x99, DeviceUUID: 0x77},
+		}
 		w.Meta[0].Create.Replace = &drbdlayer.Identity{Current: 0x98, DeviceUUID: 0x77}
 	},
 	"waits-for-storage": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { *o = drbdlayer.Observed{} },
-	"restart":           func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.State, o.Lower = nil, withOwnMetadata(o.Lower) },
-	"option":            func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Options = nil },
+	"restart": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		o.State, o.Lower = nil, withOwnMetadata(o.Lower)
+	},
+	"option": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Options = nil },
 	"lost-storage": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		delete(o.Lower, 0)
 		d := o.State.Devices[0]
@@ -108,7 +144,12 @@ var planCases = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		o.State.Connections[1] = drbdlayer.Link{Name: "n2", Connection: "Connecting"}
 	},
 	"grow": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
-		w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{Step: link.GrowUse, IsLeader: true, FromKiB: 8000, ToKiB: 16000}}
+		w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{
+			Step:     link.GrowUse,
+			IsLeader: true,
+			FromKiB:  8000,
+			ToKiB:    16000,
+		}}
 	},
 	"grow-metadata": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { setUpGrowth(w, o, link.GrowMetadata, true) },
 	"grow-zeroing":  func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { setUpGrowth(w, o, link.GrowZeroing, false) },
@@ -117,7 +158,12 @@ var planCases = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		o.Zeroed = map[int][]byte{0: []byte("note")}
 	},
 	"grow-waits": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{Step: link.GrowUse, IsLeader: true, FromKiB: 8000, ToKiB: 16000}}
+		w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{
+			Step:     link.GrowUse,
+			IsLeader: true,
+			FromKiB:  8000,
+			ToKiB:    16000,
+		}}
 		o.State.Connections[1].Volumes[0] = drbdlayer.PeerDevice{Disk: "Inconsistent"}
 	},
 	"peer-gone": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
@@ -178,11 +224,15 @@ func TestPlanReportsConfigApplied(t *testing.T) {
 			d.Disk = drbd.DiskDiskless
 			o.State.Devices[0] = d
 		}, true},
-		"peer missing in the kernel": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { delete(o.State.Connections, 1) }, false},
+		"peer missing in the kernel": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+			delete(o.State.Connections, 1)
+		}, false},
 		"new option": {func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
 			w.Resource.Disk = []drbdlayer.Option{{Name: "al-extents", Value: "1237"}}
 		}, false},
-		"not running": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.State, o.Lower = nil, withOwnMetadata(o.Lower) }, false},
+		"not running": {func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+			o.State, o.Lower = nil, withOwnMetadata(o.Lower)
+		}, false},
 	}
 	for name, tc := range cases {
 		w := wantWeb()
@@ -202,7 +252,13 @@ func TestPlanReportsConfigApplied(t *testing.T) {
 func withOwnMetadata(in map[int]drbdlayer.Lower) map[int]drbdlayer.Lower {
 	out := maps.Clone(in)
 	for n, l := range out {
-		l.MetaKnown, l.Meta = true, drbdlayer.Metadata{Found: true, NodeID: 0, MaxPeers: 7, Current: 0x55, DeviceUUID: 0x66}
+		l.MetaKnown, l.Meta = true, drbdlayer.Metadata{
+			Found:      true,
+			NodeID:     0,
+			MaxPeers:   7,
+			Current:    0x55,
+			DeviceUUID: 0x66,
+		}
 		out[n] = l
 	}
 	return out
@@ -210,7 +266,11 @@ func withOwnMetadata(in map[int]drbdlayer.Lower) map[int]drbdlayer.Lower {
 
 // otherResource returns another resource in the kernel.
 func otherResource(change func(*drbdlayer.State)) map[string]drbdlayer.State {
-	s := drbdlayer.State{Name: "old", Devices: map[int]drbdlayer.Device{0: {Minor: 7}}, Connections: map[int]drbdlayer.Link{}}
+	s := drbdlayer.State{
+		Name:        "old",
+		Devices:     map[int]drbdlayer.Device{0: {Minor: 7}},
+		Connections: map[int]drbdlayer.Link{},
+	}
 	change(&s)
 	return map[string]drbdlayer.State{"old": s}
 }
@@ -229,18 +289,32 @@ var rejectedPlans = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		setNewDisk(o, func(l *drbdlayer.Lower) { l.InUse = true })
 	},
 	"DRBD resource 'old' uses": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
-		o.Others = otherResource(func(s *drbdlayer.State) { s.Devices[0] = drbdlayer.Device{Minor: 7, Backing: "/dev/vg/web_00000"} })
+		o.Others = otherResource(func(s *drbdlayer.State) {
+			s.Devices[0] = drbdlayer.Device{Minor: 7, Backing: "/dev/vg/web_00000"}
+		})
 	},
-	"neither starts with":          func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.File = []byte("resource \"web\" {}\n") },
-	"shared secret does not match": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.File, o.LastApplied = nil, nil },
-	"in the kernel, but":           func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { w.Down, o.File, o.LastApplied = true, nil, nil },
-	"runs with node ID 4":          func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.State.NodeID = 4 },
-	"runs with minor":              func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Volumes[0].Minor = 1001 },
+	"neither starts with": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		o.File = []byte("resource \"web\" {}\n")
+	},
+	"shared secret does not match": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		o.File, o.LastApplied = nil, nil
+	},
+	"in the kernel, but": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		w.Down, o.File, o.LastApplied = true, nil, nil
+	},
+	"runs with node ID 4": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.State.NodeID = 4 },
+	"runs with minor": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) {
+		w.Resource.Volumes[0].Minor = 1001
+	},
 	"resource 'old' uses that minor number": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		o.Others = otherResource(func(s *drbdlayer.State) { s.Devices[3] = drbdlayer.Device{Minor: 1000} })
 	},
-	"resource 'old' uses it": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) { o.Others = otherResource(useSamePort) },
-	"one of its devices is":  func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { w.Down, o.State.Role = true, drbd.RolePrimary },
+	"resource 'old' uses it": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		o.Others = otherResource(useSamePort)
+	},
+	"one of its devices is": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		w.Down, o.State.Role = true, drbd.RolePrimary
+	},
 	"could not be checked for DRBD metadata": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		setNewDisk(o, func(l *drbdlayer.Lower) { l.MetaKnown = false })
 	},
@@ -267,7 +341,10 @@ var rejectedPlans = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 	"has 0 peer slots": func(_ *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		setNewDisk(o, func(l *drbdlayer.Lower) { l.Meta = drbdlayer.Metadata{Found: true, NodeID: 0} })
 	},
-	"was requested with the UUIDs": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { *o = emptyDisk(); w.Meta[0].Create.Day0 = 0 },
+	"was requested with the UUIDs": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		*o = emptyDisk()
+		w.Meta[0].Create.Day0 = 0
+	},
 	"requires drbd-utils": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
 		*o = emptyDisk()
 		w.Meta[0] = drbdlayer.MetaWanted{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{BitmapBlockKiB: 64}}
@@ -276,8 +353,11 @@ var rejectedPlans = map[string]func(*drbdlayer.Wanted, *drbdlayer.Observed){
 		*o = emptyDisk()
 		w.Meta[0] = drbdlayer.MetaWanted{Create: w.Meta[0].Create, Layout: drbd.MetaLayout{Peers: 99}}
 	},
-	"no volumes":            func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Volumes = nil },
-	"still a member and":    func(w *drbdlayer.Wanted, o *drbdlayer.Observed) { w.Forget = []int{2}; delete(o.State.Connections, 2) },
+	"no volumes": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Volumes = nil },
+	"still a member and": func(w *drbdlayer.Wanted, o *drbdlayer.Observed) {
+		w.Forget = []int{2}
+		delete(o.State.Connections, 2)
+	},
 	"characters other than": func(w *drbdlayer.Wanted, _ *drbdlayer.Observed) { w.Resource.Options[0].Value = "a b" },
 }
 
@@ -307,7 +387,8 @@ func TestPlanPlaceholderPath(t *testing.T) {
 	file := strings.Replace(string(o.File), "/dev/vg/web_00000", "/dev/storage-of/web/0", 1)
 	o = emptyDisk()
 	o.File = []byte(file)
-	if out, err := drbdlayer.Plan(w, o); err != nil || len(out.Steps) == 0 || !strings.Contains(out.Steps[0].String(), "create-md") {
+	if out, err := drbdlayer.Plan(w, o); err != nil || len(out.Steps) == 0 ||
+		!strings.Contains(out.Steps[0].String(), "create-md") {
 		t.Errorf("%v, steps\n%s", err, formatPlan(out))
 	}
 	w.Meta = nil
@@ -317,7 +398,9 @@ func TestPlanPlaceholderPath(t *testing.T) {
 }
 
 func useSamePort(s *drbdlayer.State) {
-	s.Connections[1] = drbdlayer.Link{Paths: map[drbdlayer.PathKey]bool{{Local: "ipv4:10.0.0.1:7000", Peer: "ipv4:10.0.0.9:7000"}: true}}
+	s.Connections[1] = drbdlayer.Link{
+		Paths: map[drbdlayer.PathKey]bool{{Local: "ipv4:10.0.0.1:7000", Peer: "ipv4:10.0.0.9:7000"}: true},
+	}
 }
 
 func TestPlanRecognizesResourceBySecret(t *testing.T) {
@@ -334,7 +417,8 @@ func TestPlanTakesOver(t *testing.T) {
 	w := wantWeb()
 	w.Meta = nil
 	o := running(t, w)
-	o.LastApplied, o.File = nil, []byte("# by something else\n\nresource \"web\"\n{\n  net {\n shared-secret   \""+w.Resource.Secret+"\";\n}\n}\n")
+	o.LastApplied, o.File = nil, []byte("# by something else\n\nresource \"web\"\n{\n  net {\n shared-secret   \""+
+		w.Resource.Secret+"\";\n}\n}\n")
 	out, err := drbdlayer.Plan(w, o)
 	if err != nil || len(out.Steps) == 0 || out.Steps[0].Write == nil {
 		t.Errorf("%s, %v", formatPlan(out), err)
@@ -355,8 +439,11 @@ func TestFallback(t *testing.T) {
 
 func TestExplain(t *testing.T) {
 	c := hostio.Command("drbdadm", "adjust", "web")
-	err := drbdlayer.Explain(c, hostio.Result{ExitCode: 1, Stderr: []byte("r1: Failure: (161) Minor or volume exists already (delete it first)\n" +
-		"Command 'drbdsetup new-peer r1 1 --shared-secret=s3cr3t --protocol=C' terminated with exit code 10\n")})
+	err := drbdlayer.Explain(c, hostio.Result{
+		ExitCode: 1,
+		Stderr: []byte("r1: Failure: (161) Minor or volume exists already (delete it first)\n" +
+			"Command 'drbdsetup new-peer r1 1 --shared-secret=s3cr3t --protocol=C' terminated with exit code 10\n"),
+	})
 	f, ok := apierror.As(err)
 	explained := ok && strings.Contains(f.Message, "minor number") && f.Correction != ""
 	if !explained || strings.Contains(f.Error()+f.Details, "s3cr3t") {
@@ -379,7 +466,8 @@ func TestPlanReal(t *testing.T) {
 		disk := filepath.Join(dir, "disk")
 		w.Resource.Volumes[0].BackingPath = disk
 		w.Resource.Volumes[0].Minor, _ = strconv.Atoi(realMinor)
-		mustDo(t, os.WriteFile(disk, nil, 0o600), os.Truncate(disk, 8<<20), os.Mkdir(filepath.Join(dir, ".backup"), 0o700))
+		mustDo(t, os.WriteFile(disk, nil, 0o600), os.Truncate(disk, 8<<20),
+			os.Mkdir(filepath.Join(dir, ".backup"), 0o700))
 		out, err := drbdlayer.Plan(w, emptyDisk())
 		if err != nil {
 			t.Fatal(err)
@@ -446,7 +534,12 @@ func TestPlanRealCommands(t *testing.T) {
 	mustDo(t, os.Mkdir(filepath.Join(dir, ".backup"), 0o700), os.WriteFile(w.Path(), o.File, 0o600))
 	for _, change := range []func(){
 		func() {
-			w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{Step: link.GrowUse, IsLeader: true, FromKiB: 8000, ToKiB: 16000}}
+			w.Meta[0] = drbdlayer.MetaWanted{Grow: &link.DRBDGrow{
+				Step:     link.GrowUse,
+				IsLeader: true,
+				FromKiB:  8000,
+				ToKiB:    16000,
+			}}
 		},
 		func() { w.SkipDisk, w.Resource.Options = true, nil },
 	} {
@@ -487,10 +580,32 @@ func TestPlanReplacesUnusedMetadata(t *testing.T) {
 		noStaleData bool
 		want        bool
 	}{
-		"never used":                 {drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: 0x10}, true, true},
-		"used by this replica":       {drbdlayer.Metadata{Found: true, NodeID: 0, MaxPeers: 7, Current: 0x10, DeviceUUID: 1}, true, false},
-		"unknown origin":             {drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: 0x10}, false, false},
-		"used, node ID not recorded": {drbdlayer.Metadata{Found: true, NodeID: -1, MaxPeers: 7, Current: 0x10, DeviceUUID: 1}, true, false},
+		"never used": {drbdlayer.Metadata{
+			Found:    true,
+			NodeID:   -1,
+			MaxPeers: 7,
+			Current:  0x10,
+		}, true, true},
+		"used by this replica": {drbdlayer.Metadata{
+			Found:      true,
+			NodeID:     0,
+			MaxPeers:   7,
+			Current:    0x10,
+			DeviceUUID: 1,
+		}, true, false},
+		"unknown origin": {drbdlayer.Metadata{
+			Found:    true,
+			NodeID:   -1,
+			MaxPeers: 7,
+			Current:  0x10,
+		}, false, false},
+		"used, node ID not recorded": {drbdlayer.Metadata{
+			Found:      true,
+			NodeID:     -1,
+			MaxPeers:   7,
+			Current:    0x10,
+			DeviceUUID: 1,
+		}, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, o := wantWeb(), emptyDisk()
@@ -512,10 +627,12 @@ func TestReplaceReal(t *testing.T) {
 	disk := filepath.Join(t.TempDir(), "disk")
 	createMetadata(t, disk, 8192, drbd.MetaLayout{})
 	dump, _, _ := runTool(t, "drbdmeta", "--force", realMinor, "v09", disk, "internal", "dump-md")
-	used := strings.NewReplacer("node-id -1;", "node-id 3;", "current-uuid 0x0000000000000004;", "current-uuid 0x1234567812345678;",
+	used := strings.NewReplacer("node-id -1;", "node-id 3;", "current-uuid 0x0000000000000004;",
+		"current-uuid 0x1234567812345678;",
 		"device-uuid 0x0000000000000000;", "device-uuid 0x1111111122222222;").Replace(dump)
 	mustDo(t, os.WriteFile(disk+".dump", []byte(used), 0o600))
-	if _, stderr, code := runTool(t, "drbdmeta", "--force", realMinor, "v09", disk, "internal", "restore-md", disk+".dump"); code != 0 {
+	if _, stderr, code := runTool(t, "drbdmeta", "--force", realMinor, "v09", disk, "internal", "restore-md",
+		disk+".dump"); code != 0 {
 		t.Fatalf("restore-md exited with %d: %s", code, stderr)
 	}
 	w := wantWeb()

@@ -15,8 +15,13 @@ func TestSizeReal(t *testing.T) {
 	realTools(t)
 	needTool(t, "drbdmeta")
 	dir := t.TempDir()
-	for i, gross := range []int64{68, 72, 76, 100, 1024, 4100, 65532, 65536, 131072, 262144, 1 << 20, 1<<20 + 4, 5<<20 + 12, 1 << 24} {
-		for _, m := range []drbd.MetaLayout{{Peers: 1}, {Peers: 2}, {}, {Peers: 31}, {Peers: 3, ALStripes: 4, ALStripeSizeKiB: 64}} {
+	for i, gross := range []int64{68, 72, 76, 100, 1024, 4100, 65532, 65536, 131072, 262144, 1 << 20, 1<<20 + 4,
+		5<<20 + 12, 1 << 24} {
+		for _, m := range []drbd.MetaLayout{{Peers: 1}, {Peers: 2}, {}, {Peers: 31}, {
+			Peers:           3,
+			ALStripes:       4,
+			ALStripeSizeKiB: 64,
+		}} {
 			path := filepath.Join(dir, strconv.Itoa(i))
 			md, ok := createMetadata(t, path, gross, m)
 			net, err := drbd.NetKiB(gross, m)
@@ -41,7 +46,8 @@ func createMetadata(t *testing.T, path string, grossKiB int64, m drbd.MetaLayout
 	}
 	argv := []string{"drbdmeta", "--force", realMinor, "v09", path, "internal", "create-md"}
 	if m.ALStripes != 0 {
-		argv = append(argv, "--al-stripes", strconv.Itoa(m.ALStripes), "--al-stripe-size-kB", strconv.Itoa(m.ALStripeSizeKiB))
+		argv = append(argv, "--al-stripes", strconv.Itoa(m.ALStripes), "--al-stripe-size-kB",
+			strconv.Itoa(m.ALStripeSizeKiB))
 	}
 	peers := m.Peers
 	if peers == 0 {

@@ -122,11 +122,27 @@ func (in *statusResource) state() State {
 		s.NodeID = *in.NodeID
 	}
 	s.Role, s.WriteOrdering, s.ForceIOFailure = in.Role, in.WriteOrdering, in.ForceIOFailures
-	s.Suspended = Suspended{User: in.SuspendedUser, NoData: in.SuspendedNoData, Fencing: in.SuspendedFencing, Quorum: in.SuspendedQuorum}
+	s.Suspended = Suspended{
+		User:    in.SuspendedUser,
+		NoData:  in.SuspendedNoData,
+		Fencing: in.SuspendedFencing,
+		Quorum:  in.SuspendedQuorum,
+	}
 	for _, d := range in.Devices {
-		s.Devices[d.Volume] = Device{Minor: d.Minor, Disk: d.Disk, Client: drbd.TristateOf(d.Client), Open: drbd.TristateOf(d.Open), Quorum: drbd.TristateOf(d.Quorum),
-			SizeKiB: d.Size, Read: d.Read.value(), Written: d.Written.value(), ALWrites: d.ALWrites.value(),
-			BMWrites: d.BMWrites.value(), UpperPend: d.UpperPend.value(), LowerPend: d.LowerPend.value()}
+		s.Devices[d.Volume] = Device{
+			Minor:     d.Minor,
+			Disk:      d.Disk,
+			Client:    drbd.TristateOf(d.Client),
+			Open:      drbd.TristateOf(d.Open),
+			Quorum:    drbd.TristateOf(d.Quorum),
+			SizeKiB:   d.Size,
+			Read:      d.Read.value(),
+			Written:   d.Written.value(),
+			ALWrites:  d.ALWrites.value(),
+			BMWrites:  d.BMWrites.value(),
+			UpperPend: d.UpperPend.value(),
+			LowerPend: d.LowerPend.value(),
+		}
 	}
 	for i := range in.Connections {
 		c := &in.Connections[i]
@@ -145,10 +161,18 @@ func (in *statusResource) state() State {
 }
 
 func (in *statusPeerDevice) peerDevice() PeerDevice {
-	d := PeerDevice{Replication: in.Replication, Disk: in.Disk, Client: drbd.TristateOf(in.Client), ResyncSuspended: in.ResyncSuspended, DonePercent: -1,
-		ReceivedKiB: in.Received.value(), SentKiB: in.Sent.value(),
-		OutOfSyncKiB: parseOutOfSync(cmp.Or(string(in.OutOfSync), "0")),
-		Pending:      in.Pending.value(), Unacked: in.Unacked.value()}
+	d := PeerDevice{
+		Replication:     in.Replication,
+		Disk:            in.Disk,
+		Client:          drbd.TristateOf(in.Client),
+		ResyncSuspended: in.ResyncSuspended,
+		DonePercent:     -1,
+		ReceivedKiB:     in.Received.value(),
+		SentKiB:         in.Sent.value(),
+		OutOfSyncKiB:    parseOutOfSync(cmp.Or(string(in.OutOfSync), "0")),
+		Pending:         in.Pending.value(),
+		Unacked:         in.Unacked.value(),
+	}
 	if drbd.HasProgress(in.Replication) {
 		d.DonePercent = parsePercent(string(in.ResyncDone), -1)
 	}

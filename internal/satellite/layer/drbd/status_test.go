@@ -61,7 +61,9 @@ func TestEventsMatchStatus(t *testing.T) {
 
 func TestStatusSamples(t *testing.T) {
 	for name, check := range map[string]func(drbdlayer.State) bool{
-		"status-healthy-primary.json": func(s drbdlayer.State) bool { return s.Role == drbd.RolePrimary && s.InUse() && !s.Suspended.Any() },
+		"status-healthy-primary.json": func(s drbdlayer.State) bool {
+			return s.Role == drbd.RolePrimary && s.InUse() && !s.Suspended.Any()
+		},
 		"status-quorum-lost.json": func(s drbdlayer.State) bool {
 			return s.Devices[0].Quorum == drbd.No && s.Connections[2].Volumes[0].OutOfSyncKiB == 10264
 		},
@@ -140,14 +142,18 @@ change widget name:r
 	if r.Connections[1].Volumes[0].DonePercent != 20.8 || !suspended || r.Connections[1].Name != "b" {
 		t.Errorf("%+v", r)
 	}
-	for _, bad := range []string{"change", "change device name:r volume:x minor:1", "change device name:r minor:1", "change resource role:Primary",
-		"destroy device name:r", "change path name:r peer-node-id:1", "exists device name:r volume:0 minor:1 size:much"} {
+	for _, bad := range []string{"change", "change device name:r volume:x minor:1", "change device name:r minor:1",
+		"change resource role:Primary",
+		"destroy device name:r", "change path name:r peer-node-id:1",
+		"exists device name:r volume:0 minor:1 size:much"} {
 		if _, err := tree.Apply(bad); err == nil {
 			t.Errorf("%q was accepted, want an error", bad)
 		}
 	}
-	for _, line := range []string{"change peer-device name:r peer-node-id:1 volume:0 replication:Established", "destroy device name:r volume:0",
-		"destroy connection name:r peer-node-id:1", "rename resource name:r new_name:s", "destroy device name:unknown volume:0"} {
+	for _, line := range []string{"change peer-device name:r peer-node-id:1 volume:0 replication:Established",
+		"destroy device name:r volume:0",
+		"destroy connection name:r peer-node-id:1", "rename resource name:r new_name:s",
+		"destroy device name:unknown volume:0"} {
 		if _, err := tree.Apply(line); err != nil {
 			t.Error(err)
 		}
@@ -196,7 +202,8 @@ func FuzzEvents(f *testing.F) {
 }
 
 func FuzzDumpMD(f *testing.F) {
-	f.Add("version \"v09\";\nmax-peers 7;\nnode-id -1;\ncurrent-uuid 0x4;\ndevice-uuid 0x0;\npeer[0] {\n bitmap-uuid 0x1;\n}\n", "", 0)
+	f.Add("version \"v09\";\nmax-peers 7;\nnode-id -1;\ncurrent-uuid 0x4;\ndevice-uuid 0x0;\npeer[0] {\n"+
+		" bitmap-uuid 0x1;\n}\n", "", 0)
 	f.Add("", "No valid meta data found", 1)
 	f.Fuzz(func(t *testing.T, out, stderr string, code int) {
 		m, err := drbdlayer.ParseDumpMD(out, stderr, code)

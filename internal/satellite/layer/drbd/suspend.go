@@ -38,8 +38,11 @@ func (l *Layer) Freezes(ctx context.Context, h hostio.Host) bool {
 // a peer. Writes that started before the suspension still complete.
 //
 // identical lists the nodes whose disks then hold the same data, according to their kernels.
-func (l *Layer) Quiesced(ctx context.Context, h hostio.Host, r *link.Resource) (quiesced bool, identical []string, err error) {
-	res, err := hostio.RunChecked(ctx, h, hostio.Command("drbdsetup", "status", r.Name, "--json", "--verbose", "--statistics"))
+func (l *Layer) Quiesced(
+	ctx context.Context, h hostio.Host, r *link.Resource,
+) (quiesced bool, identical []string, err error) {
+	res, err := hostio.RunChecked(ctx, h,
+		hostio.Command("drbdsetup", "status", r.Name, "--json", "--verbose", "--statistics"))
 	if err != nil {
 		return false, nil, err
 	}
@@ -49,7 +52,8 @@ func (l *Layer) Quiesced(ctx context.Context, h hostio.Host, r *link.Resource) (
 	}
 	s, ok := states[r.Name]
 	if !ok || !s.Suspended.User {
-		return false, nil, fmt.Errorf("DRBD does not report resource %s as suspended; if you have frozen its file system, thaw it", r.Name)
+		return false, nil, fmt.Errorf("DRBD does not report resource %s as suspended; "+
+			"if you have frozen its file system, thaw it", r.Name)
 	}
 	for _, d := range s.Devices {
 		if d.UpperPend > 0 || d.LowerPend > 0 {

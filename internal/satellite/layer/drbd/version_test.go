@@ -11,7 +11,8 @@ func TestParseAdmVersion(t *testing.T) {
 	if v, err := drbdlayer.ParseProcDRBD("no version here"); err == nil {
 		t.Errorf("parsed version %v from text that has none", v)
 	}
-	if tools, err := drbdlayer.ParseAdmVersion("DRBD_KERNEL_VERSION=0\nDRBDADM_VERSION=9.22.0\n"); err != nil || tools.Kernel.Known() || tools.Utils != debian.Utils {
+	if tools, err := drbdlayer.ParseAdmVersion("DRBD_KERNEL_VERSION=0\nDRBDADM_VERSION=9.22.0\n"); err != nil ||
+		tools.Kernel.Known() || tools.Utils != debian.Utils {
 		t.Errorf("without a module: %+v, %v", tools, err)
 	}
 }
@@ -24,7 +25,8 @@ func TestShow(t *testing.T) {
 			t.Errorf("%s: node ID %d, %v", name, got[res].NodeID, err)
 		}
 	}
-	if _, err := drbdlayer.ParseShow([]byte(`[{"connections":"s3cr3t"}]`)); err == nil || strings.Contains(err.Error(), "s3cr3t") {
+	if _, err := drbdlayer.ParseShow([]byte(`[{"connections":"s3cr3t"}]`)); err == nil ||
+		strings.Contains(err.Error(), "s3cr3t") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -45,7 +45,7 @@ type State struct {
 // Probe inspects the top device of a volume. It returns nil if there is nothing to do. A device that is only
 // planned is assumed to be empty and is not accessed.
 func Probe(ctx context.Context, h hostio.Host, v *link.Volume, top layer.Device) (*State, error) {
-	if !v.Format || !top.Present && !top.Planned {
+	if !v.Format || (!top.Present && !top.Planned) {
 		return nil, nil
 	}
 	st := &State{UID: -1, GID: -1}
@@ -112,7 +112,8 @@ func resolveID(ctx context.Context, h hostio.Host, key, name string, argv ...str
 	}
 	lookupError := func(why string) error {
 		return apierror.New(v1.FailInvalidProp, "Cannot determine the owner of the file system.").
-			Because("%s on this node: %s", key, why).Fix("Create '%s' on the node, or set the property '%s' to a numeric ID.", argv[len(argv)-1], key)
+			Because("%s on this node: %s", key, why).
+			Fix("Create '%s' on the node, or set the property '%s' to a numeric ID.", argv[len(argv)-1], key)
 	}
 	r, err := h.Run(ctx, hostio.Command(argv...))
 	if err != nil {
@@ -145,7 +146,8 @@ func Plan(resource string, v *link.Volume, top layer.Device, st *State) ([]layer
 	kind := v.Props[KeyType]
 	tool, ok := toolopt.Mkfs(kind)
 	if !ok {
-		return nil, "", apierror.New(v1.FailInvalidProp, "Cannot create the file system of volume %d of resource '%s'.", v.Number, resource).
+		return nil, "", apierror.New(v1.FailInvalidProp, "Cannot create the file system of volume %d of resource '%s'.",
+			v.Number, resource).
 			Because("the property '%s' is '%s'", KeyType, kind).Fix("Set it to ext4 or xfs, or remove it.")
 	}
 	params, err := tool.Parse(v.Props[KeyParams])
@@ -168,8 +170,11 @@ func Plan(resource string, v *link.Volume, top layer.Device, st *State) ([]layer
 		argv = []string{"mkfs.xfs", "-q", "-K"}
 		if st.UID >= 0 {
 			proto := fmt.Sprintf("%s/holdfast-%s-%d.proto", protoDir, resource, v.Number)
-			add(provider.Step{Write: &hostio.File{Path: proto, Data: fmt.Appendf(nil, "/\n0 0\nd--755 %d %d\n$\n", st.UID, st.GID)},
-				Why: "write the prototype file that sets the owner of the file system", Effect: provider.EffectCreate})
+			add(provider.Step{
+				Write:  &hostio.File{Path: proto, Data: fmt.Appendf(nil, "/\n0 0\nd--755 %d %d\n$\n", st.UID, st.GID)},
+				Why:    "write the prototype file that sets the owner of the file system",
+				Effect: provider.EffectCreate,
+			})
 			argv = append(argv, "-p", proto)
 		}
 	}

@@ -53,10 +53,20 @@ func TestCommands(t *testing.T) {
 		props map[string]string
 		want  []string
 	}{
-		"ext4":              {map[string]string{KeyType: "ext4"}, []string{"mkfs.ext4 -q -E nodiscard /dev/vdb"}},
-		"ext4 with a user":  {map[string]string{KeyType: "ext4", KeyUser: "alice"}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:1001 /dev/vdb"}},
-		"ext4 with a group": {map[string]string{KeyType: "ext4", KeyGroup: "staff", KeyParams: "-L 'my data'"}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:50 -L 'my data' /dev/vdb"}},
-		"xfs":               {map[string]string{KeyType: "xfs", KeyParams: "-L data"}, []string{"mkfs.xfs -q -K -L data /dev/vdb"}},
+		"ext4": {map[string]string{KeyType: "ext4"}, []string{"mkfs.ext4 -q -E nodiscard /dev/vdb"}},
+		"ext4 with a user": {map[string]string{
+			KeyType: "ext4",
+			KeyUser: "alice",
+		}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:1001 /dev/vdb"}},
+		"ext4 with a group": {map[string]string{
+			KeyType:   "ext4",
+			KeyGroup:  "staff",
+			KeyParams: "-L 'my data'",
+		}, []string{"mkfs.ext4 -q -E nodiscard,root_owner=1000:50 -L 'my data' /dev/vdb"}},
+		"xfs": {map[string]string{
+			KeyType:   "xfs",
+			KeyParams: "-L data",
+		}, []string{"mkfs.xfs -q -K -L data /dev/vdb"}},
 		"xfs with numeric IDs": {map[string]string{KeyType: "xfs", KeyUser: "7", KeyGroup: "8"},
 			[]string{"write /run/holdfast-r-0.proto (19 bytes)", "mkfs.xfs -q -K -p /run/holdfast-r-0.proto /dev/vdb"}},
 	} {
@@ -89,7 +99,8 @@ func TestNothingIsOverwritten(t *testing.T) {
 		if err := m.SetMark("/dev/vdb", simhost.MarkFS, "btrfs"); err != nil {
 			t.Fatal(err)
 		}
-		if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 || found != "btrfs" || err != nil {
+		if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 ||
+			found != "btrfs" || err != nil {
 			t.Errorf("steps %v, found %q, %v", steps, found, err)
 		}
 	})
@@ -101,13 +112,17 @@ func TestNothingIsOverwritten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine()
 			m.Register("blkid", func(*simhost.Machine, hostio.Cmd) hostio.Result { return r })
-			if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 || err == nil && found == "" {
+			if steps, found, err := probeAndCreate(m, link.Volume{Format: true, Props: ext4}); len(steps) > 0 ||
+				(err == nil && found == "") {
 				t.Errorf("steps %v, found %q, %v", steps, found, err)
 			}
 		})
 	}
 	t.Run("unknown owner", func(t *testing.T) {
-		_, _, err := probeAndCreate(newMachine(), link.Volume{Format: true, Props: map[string]string{KeyType: "ext4", KeyUser: "bob"}})
+		_, _, err := probeAndCreate(newMachine(), link.Volume{
+			Format: true,
+			Props:  map[string]string{KeyType: "ext4", KeyUser: "bob"},
+		})
 		if err == nil || !strings.Contains(err.Error(), KeyUser) {
 			t.Errorf("error %v does not name the property", err)
 		}

@@ -33,7 +33,7 @@ func Settle(t testing.TB, l layer.Layer, h hostio.Host, in layer.Input) (layer.O
 	t.Helper()
 	for range maxRounds {
 		out, err := PlanOnce(l, h, in)
-		if err != nil || len(out.Steps) == 0 && len(out.Waiting) == 0 {
+		if err != nil || (len(out.Steps) == 0 && len(out.Waiting) == 0) {
 			return out, err
 		}
 		for _, s := range out.Steps {

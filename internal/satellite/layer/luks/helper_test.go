@@ -73,9 +73,21 @@ func (b *fixture) activate() { b.lvm("lvchange", "--activate", "y", "vg/web_0000
 
 func (b *fixture) input() layer.Input {
 	b.resource.Volumes = []link.Volume{b.volume}
-	return layer.Input{Resource: &b.resource, Volumes: b.resource.Volumes, Down: b.down, EntireResource: b.down, MayCreate: map[int]bool{0: b.mayCreate},
-		Lower: map[int]layer.Device{0: {Path: lv, SizeKiB: b.lowerKiB, Present: true, AllocatedKiB: b.lowerKiB, Thin: true,
-			Parts: map[string]layer.Device{".meta": {Path: "/dev/vg/web.meta_00000"}}}}}
+	return layer.Input{
+		Resource:       &b.resource,
+		Volumes:        b.resource.Volumes,
+		Down:           b.down,
+		EntireResource: b.down,
+		MayCreate:      map[int]bool{0: b.mayCreate},
+		Lower: map[int]layer.Device{0: {
+			Path:         lv,
+			SizeKiB:      b.lowerKiB,
+			Present:      true,
+			AllocatedKiB: b.lowerKiB,
+			Thin:         true,
+			Parts:        map[string]layer.Device{".meta": {Path: "/dev/vg/web.meta_00000"}},
+		}},
+	}
 }
 
 // plan scans, probes and plans once.

@@ -65,7 +65,8 @@ func (Layer) UpperKiB(r *link.Resource, v *link.Volume, lowerKiB int64) (int64, 
 	}
 	kib := (lowerKiB - o.headerKiB) / blockKiB * blockKiB
 	if kib <= 0 {
-		return 0, apierror.New(v1.FailInvalidVolumeSize, "Volume %d of resource '%s' is too small to be encrypted.", v.Number, r.Name).
+		return 0, apierror.New(v1.FailInvalidVolumeSize, "Volume %d of resource '%s' is too small to be encrypted.",
+			v.Number, r.Name).
 			Because("the LUKS header takes %d KiB of the device's %d KiB", o.headerKiB, lowerKiB).
 			Fix("Use a larger volume. If you specify a gross size, add at least %d KiB.", o.headerKiB)
 	}

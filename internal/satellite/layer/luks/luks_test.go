@@ -103,7 +103,8 @@ func TestLocked(t *testing.T) {
 	wantWaiting := func(state string) {
 		t.Helper()
 		out := b.mustSettle()
-		if len(out.Waiting) != 1 || !strings.Contains(out.Waiting[0], "enter-passphrase") || out.Volumes[0].DiskState != state {
+		if len(out.Waiting) != 1 || !strings.Contains(out.Waiting[0], "enter-passphrase") ||
+			out.Volumes[0].DiskState != state {
 			t.Errorf("waiting %q, state %q, want %q", out.Waiting, out.Volumes[0].DiskState, state)
 		}
 	}
@@ -144,8 +145,10 @@ func TestWrongKey(t *testing.T) {
 
 func TestPassphraseChange(t *testing.T) {
 	tests := map[string]func(b *fixture){
-		"open":                func(*fixture) {},
-		"closed":              func(b *fixture) { b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/")) },
+		"open": func(*fixture) {},
+		"closed": func(b *fixture) {
+			b.run("", "cryptsetup", "close", strings.TrimPrefix(mapped, "/dev/mapper/"))
+		},
 		"interrupted halfway": func(b *fixture) { b.luks.AddKey(lv, keyTwo) },
 		"already changed": func(b *fixture) {
 			b.run(keyOne+"\n"+keyTwo+"\n", "cryptsetup", "luksChangeKey", lv)
@@ -172,8 +175,10 @@ func TestPassphraseChange(t *testing.T) {
 // volume.
 func TestForeign(t *testing.T) {
 	setups := map[string]func(b *fixture){
-		"another LUKS header": func(b *fixture) { b.run("k", "cryptsetup", "luksFormat", "--uuid", otherUUID, "--key-file=-", lv) },
-		"a file system":       func(b *fixture) { b.run("", "mkfs.ext4", lv) },
+		"another LUKS header": func(b *fixture) {
+			b.run("k", "cryptsetup", "luksFormat", "--uuid", otherUUID, "--key-file=-", lv)
+		},
+		"a file system": func(b *fixture) { b.run("", "mkfs.ext4", lv) },
 		"another open container of that name": func(b *fixture) {
 			b.m.AddDisk("/dev/vdz", "z", 1<<28)
 			if err := b.luks.PlantLUKS("/dev/vdz", strings.TrimPrefix(mapped, "/dev/mapper/"), "k"); err != nil {
@@ -232,17 +237,26 @@ func TestLostHeader(t *testing.T) {
 
 // TestCrash interrupts every operation after each of its changes and checks that the next run completes it.
 func TestCrash(t *testing.T) {
-	faults := map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.UnknownOutcome}, "hung": {Kind: simhost.Hang},
-		"power loss": {Kind: simhost.Power}, "power loss, newest change lost": {Kind: simhost.Power, Lost: 1}}
+	faults := map[string]simhost.Fault{
+		"killed":                         {Kind: simhost.Crash},
+		"lost reply":                     {Kind: simhost.UnknownOutcome},
+		"hung":                           {Kind: simhost.Hang},
+		"power loss":                     {Kind: simhost.Power},
+		"power loss, newest change lost": {Kind: simhost.Power, Lost: 1},
+	}
 	operations := map[string]struct{ before, change func(b *fixture) }{
 		"create": {func(*fixture) {}, func(*fixture) {}},
 		"grow": {func(b *fixture) { b.mustSettle() }, func(b *fixture) {
 			b.lvm("lvextend", "--size", fmt.Sprint(2*lowerKiB, "k"), "vg/web_00000")
 			b.lowerKiB = 2 * lowerKiB
 		}},
-		"passphrase change": {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.volume.LUKS = &link.LUKS{Passphrase: keyTwo, Previous: keyOne} }},
-		"discards":          {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.volume.Props = map[string]string{"Luks/AllowDiscards": "true"} }},
-		"close":             {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.down = true }},
+		"passphrase change": {func(b *fixture) {
+			b.mustSettle()
+		}, func(b *fixture) { b.volume.LUKS = &link.LUKS{Passphrase: keyTwo, Previous: keyOne} }},
+		"discards": {func(b *fixture) {
+			b.mustSettle()
+		}, func(b *fixture) { b.volume.Props = map[string]string{"Luks/AllowDiscards": "true"} }},
+		"close": {func(b *fixture) { b.mustSettle() }, func(b *fixture) { b.down = true }},
 	}
 	for label, f := range faults {
 		for name, op := range operations {
@@ -276,8 +290,14 @@ func TestCrash(t *testing.T) {
 
 func TestSizes(t *testing.T) {
 	l, r := luks.New(), &link.Resource{Name: "web"}
-	for options, header := range map[string]int64{"": 16 << 10, "--offset 65536": 32 << 10, "--luks2-keyslots-size=1m": 2 << 10,
-		"--luks2-metadata-size 64k": 16 << 10, "--sector-size 4096": 16 << 10, "-o 8192": 4 << 10} {
+	for options, header := range map[string]int64{
+		"":                          16 << 10,
+		"--offset 65536":            32 << 10,
+		"--luks2-keyslots-size=1m":  2 << 10,
+		"--luks2-metadata-size 64k": 16 << 10,
+		"--sector-size 4096":        16 << 10,
+		"-o 8192":                   4 << 10,
+	} {
 		v := &link.Volume{Props: map[string]string{"StorDriver/LuksFormatOptions": options}}
 		rapid.Check(t, func(t *rapid.T) {
 			size := rapid.Int64Range(4, 1<<40).Draw(t, "size")
@@ -299,8 +319,10 @@ func TestSizes(t *testing.T) {
 
 func TestInvalidOptions(t *testing.T) {
 	for _, props := range []map[string]string{
-		{"StorDriver/LuksFormatOptions": "--key-file /etc/key"}, {"StorDriver/LuksFormatOptions": "--header=x"}, {"StorDriver/LuksFormatOptions": "-d /x"},
-		{"StorDriver/LuksFormatOptions": "--uuid " + otherUUID}, {"StorDriver/LuksFormatOptions": "--offset many"}, {"StorDriver/LuksFormatOptions": "'open"},
+		{"StorDriver/LuksFormatOptions": "--key-file /etc/key"}, {"StorDriver/LuksFormatOptions": "--header=x"},
+		{"StorDriver/LuksFormatOptions": "-d /x"},
+		{"StorDriver/LuksFormatOptions": "--uuid " + otherUUID}, {"StorDriver/LuksFormatOptions": "--offset many"},
+		{"StorDriver/LuksFormatOptions": "'open"},
 		{"StorDriver/LuksOpenOptions": "--readonly"}, {"StorDriver/LuksOpenOptions": "--test-passphrase"},
 	} {
 		b := newFixture(t)
@@ -318,13 +340,17 @@ func TestInvalidOptions(t *testing.T) {
 
 func TestOptionsArePassedToCryptsetup(t *testing.T) {
 	b := newFixture(t)
-	b.volume.Props = map[string]string{"StorDriver/LuksFormatOptions": "--sector-size 4096 --pbkdf pbkdf2", "StorDriver/LuksOpenOptions": "--perf-no_read_workqueue"}
+	b.volume.Props = map[string]string{
+		"StorDriver/LuksFormatOptions": "--sector-size 4096 --pbkdf pbkdf2",
+		"StorDriver/LuksOpenOptions":   "--perf-no_read_workqueue",
+	}
 	b.mustSettle()
 	var all string
 	for _, r := range b.m.Commands() {
 		all += r.String() + "\n"
 	}
-	for _, want := range []string{"--sector-size 4096", "--pbkdf pbkdf2", "--perf-no_read_workqueue", "--offset 32768"} {
+	for _, want := range []string{"--sector-size 4096", "--pbkdf pbkdf2", "--perf-no_read_workqueue",
+		"--offset 32768"} {
 		if !strings.Contains(all, want) {
 			t.Errorf("%s is missing from\n%s", want, all)
 		}
@@ -348,7 +374,8 @@ func TestSupport(t *testing.T) {
 		t.Errorf("reasons %q", s.Reasons)
 	}
 	b.m.Uninstall("cryptsetup")
-	if s := luks.New().Support(context.Background(), b.m); len(s.Reasons) != 1 || !strings.Contains(s.Reasons[0], "cryptsetup-bin") {
+	if s := luks.New().Support(context.Background(), b.m); len(s.Reasons) != 1 ||
+		!strings.Contains(s.Reasons[0], "cryptsetup-bin") {
 		t.Errorf("reasons without cryptsetup: %q", s.Reasons)
 	}
 }

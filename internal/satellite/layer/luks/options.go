@@ -62,7 +62,8 @@ func headerBytes(opts toolopt.Options) (bytes int64, specified bool, err error) 
 		specified = true
 		n, valid := parseSize(value)
 		if !valid || n <= 0 {
-			err = badOption(keyFormat, name+" requires a size, not '"+value+"'", "Specify a number, optionally with the suffix K, M or G, or omit the option.")
+			err = badOption(keyFormat, name+" requires a size, not '"+value+"'",
+				"Specify a number, optionally with the suffix K, M or G, or omit the option.")
 		}
 		return n * unit
 	}

@@ -27,7 +27,12 @@ type volumePlanner struct {
 
 // Plan implements layer.Layer.
 func (l Layer) Plan(in layer.Input) (layer.Output, error) {
-	out := layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{}, Released: map[int]bool{}, Created: map[int]bool{}}
+	out := layer.Output{
+		Devices:  map[int]layer.Device{},
+		Volumes:  map[int]link.LayerReport{},
+		Released: map[int]bool{},
+		Created:  map[int]bool{},
+	}
 	mappings, ok := in.Observed.(scanResult)
 	if !ok {
 		return out, fmt.Errorf("cannot plan the LUKS layer of %s without a scan result", in.Resource.Name)
@@ -35,10 +40,16 @@ func (l Layer) Plan(in layer.Input) (layer.Output, error) {
 	headers, _ := in.Probed.(probeResult)
 	inUse := false
 	for _, v := range in.Volumes {
-		p := &volumePlanner{in: in, v: v, name: mappingName(in.Resource.Name, v.Number), lower: in.Lower[v.Number], out: &out}
+		p := &volumePlanner{
+			in:    in,
+			v:     v,
+			name:  mappingName(in.Resource.Name, v.Number),
+			lower: in.Lower[v.Number],
+			out:   &out,
+		}
 		p.m, p.open = mappings[p.name]
 		p.head, p.probed = headers[v.Number]
-		inUse = inUse || p.open && p.m.open > 0
+		inUse = inUse || (p.open && p.m.open > 0)
 		willBeCreated := p.lower.Planned && !p.open && in.MayCreate[v.Number]
 		var err error
 		switch {
@@ -85,7 +96,8 @@ func (p *volumePlanner) up() error {
 		p.assignUUID()
 		return nil
 	case !p.probed:
-		return fmt.Errorf("cannot plan the LUKS layer of volume %d of %s: device %s has not been probed", p.v.Number, p.in.Resource.Name, p.lower.Path)
+		return fmt.Errorf("cannot plan the LUKS layer of volume %d of %s: device %s has not been probed",
+			p.v.Number, p.in.Resource.Name, p.lower.Path)
 	case p.head.kind != "" && !owned:
 		return p.foreignError("device " + p.lower.Path + " contains other data (" + p.head.kind + ")")
 	case p.v.LUKS != nil && p.v.LUKS.Corrupt:
@@ -175,7 +187,8 @@ func (p *volumePlanner) unlock() error {
 		return err
 	}
 	argv := append([]string{"cryptsetup", "open", "--type", "luks2", "--tries", "1"}, args...)
-	p.step(provider.EffectAttach, "open the encrypted volume", p.key(), append(argv, "--key-file", "-", p.lower.Path, p.name)...)
+	p.step(provider.EffectAttach, "open the encrypted volume", p.key(),
+		append(argv, "--key-file", "-", p.lower.Path, p.name)...)
 	return nil
 }
 
@@ -191,7 +204,8 @@ func (p *volumePlanner) rekey() bool {
 		p.step(provider.EffectModify, "remove the previous passphrase", []byte(p.v.LUKS.Previous),
 			"cryptsetup", "--batch-mode", "luksRemoveKey", "--key-file", "-", p.lower.Path)
 	case p.head.opensPrevious:
-		p.step(provider.EffectModify, "change the volume's passphrase", []byte(p.v.LUKS.Previous+"\n"+p.v.LUKS.Passphrase+"\n"),
+		p.step(provider.EffectModify, "change the volume's passphrase",
+			[]byte(p.v.LUKS.Previous+"\n"+p.v.LUKS.Passphrase+"\n"),
 			"cryptsetup", "--batch-mode", "luksChangeKey", "--pbkdf-memory", "262144", p.lower.Path)
 	default:
 		// If neither passphrase works, opening the container reports the error.
@@ -207,8 +221,15 @@ func (p *volumePlanner) updateOpen() error {
 	}
 	p.out.Created[p.v.Number] = true
 	p.report()
-	p.out.Devices[p.v.Number] = layer.Device{Path: mapperDir + p.name, SizeKiB: p.m.sizeKiB, Present: true, Open: p.m.open > 0,
-		Parts: p.lower.Parts, Thin: p.lower.Thin, AllocatedKiB: p.lower.AllocatedKiB}
+	p.out.Devices[p.v.Number] = layer.Device{
+		Path:         mapperDir + p.name,
+		SizeKiB:      p.m.sizeKiB,
+		Present:      true,
+		Open:         p.m.open > 0,
+		Parts:        p.lower.Parts,
+		Thin:         p.lower.Thin,
+		AllocatedKiB: p.lower.AllocatedKiB,
+	}
 	args, discards, err := openOptions(p.v.Props)
 	if err != nil {
 		return err
@@ -234,11 +255,13 @@ func (p *volumePlanner) updateOpen() error {
 		if p.in.Preview {
 			p.previewDevice()
 		}
-		p.step(provider.EffectModify, "resize the encrypted volume to fill the larger device", p.key(), "cryptsetup", "resize", "--key-file", "-", p.name)
+		p.step(provider.EffectModify, "resize the encrypted volume to fill the larger device", p.key(), "cryptsetup",
+			"resize", "--key-file", "-", p.name)
 	}
 	if refresh {
 		argv := append([]string{"cryptsetup", "refresh"}, args...)
-		p.step(provider.EffectModify, "change whether discards are passed through", p.key(), append(argv, "--key-file", "-", p.name)...)
+		p.step(provider.EffectModify, "change whether discards are passed through", p.key(),
+			append(argv, "--key-file", "-", p.name)...)
 	}
 	return nil
 }
@@ -251,7 +274,12 @@ func (p *volumePlanner) step(e provider.Effect, why string, stdin []byte, argv .
 }
 
 func (p *volumePlanner) report() {
-	r := link.LayerReport{Layer: v1.LayerTypeLuks, BackingPath: p.lower.Path, AllocatedKiB: p.lower.AllocatedKiB, DiskState: "Closed"}
+	r := link.LayerReport{
+		Layer:        v1.LayerTypeLuks,
+		BackingPath:  p.lower.Path,
+		AllocatedKiB: p.lower.AllocatedKiB,
+		DiskState:    "Closed",
+	}
 	switch {
 	case p.open:
 		r.DevicePath, r.UsableKiB, r.DiskState, r.Opened = mapperDir+p.name, p.m.sizeKiB, "Opened", true
@@ -268,7 +296,8 @@ func (p *volumePlanner) describe() string {
 
 func (p *volumePlanner) foreignError(why string) error {
 	return apierror.New(v1.FailUUIDVolume, "The encrypted device of %s was not created by Holdfast.", p.describe()).
-		Because("%s", why).Fix("Nothing was changed. Find out who owns the device, and move or remove it manually.").Ref("RscDfn", p.in.Resource.Name)
+		Because("%s", why).Fix("Nothing was changed. Find out who owns the device, and move or remove it manually.").
+		Ref("RscDfn", p.in.Resource.Name)
 }
 
 func (p *volumePlanner) lostHeaderError() error {
@@ -277,7 +306,8 @@ func (p *volumePlanner) lostHeaderError() error {
 		why = "the LUKS header on " + p.lower.Path + " has no keys left"
 	}
 	return apierror.New(v1.FailUUIDVolume, "The LUKS header of %s is lost.", p.describe()).Because("%s", why).
-		Fix("Nothing was changed. Restore the header from a backup, or delete the resource on this node and recreate it so that it syncs from another replica.").Ref("RscDfn", p.in.Resource.Name)
+		Fix("Nothing was changed. Restore the header from a backup, or delete the resource on this node and recreate "+
+			"it so that it syncs from another replica.").Ref("RscDfn", p.in.Resource.Name)
 }
 
 func (p *volumePlanner) corruptKeyError() error {
@@ -290,7 +320,8 @@ func (p *volumePlanner) corruptKeyError() error {
 func (p *volumePlanner) wrongKeyError() error {
 	return apierror.New(v1.FailInvalidCryptPassphrase, "The passphrase of %s is incorrect.", p.describe()).
 		Because("neither the new nor the previous passphrase opens the LUKS header on %s", p.lower.Path).
-		Fix("The passphrase was changed manually. Set the correct passphrase with 'volume-definition modify-passphrase'.").
+		Fix("The passphrase was changed manually. Set the correct passphrase with 'volume-definition "+
+			"modify-passphrase'.").
 		Ref("RscDfn", p.in.Resource.Name)
 }
 

@@ -29,7 +29,8 @@ type scanResult map[string]mapping
 // Scan implements layer.Layer. It runs two commands.
 func (Layer) Scan(ctx context.Context, h hostio.Host) (any, error) {
 	out := scanResult{}
-	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|", "-o", "open,uuid,name"))
+	r, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "info", "-c", "--noheadings", "--separator", "|",
+		"-o", "open,uuid,name"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot list device-mapper devices: %w", err)
 	}
@@ -204,7 +205,10 @@ const (
 
 // testPassphrase reports whether a passphrase unlocks the device, without opening it.
 func testPassphrase(ctx context.Context, h hostio.Host, device, passphrase string) (bool, error) {
-	c := hostio.Cmd{Argv: []string{"cryptsetup", "open", "--test-passphrase", "--tries", "1", "--key-file", "-", device}, Stdin: []byte(passphrase)}
+	c := hostio.Cmd{
+		Argv:  []string{"cryptsetup", "open", "--test-passphrase", "--tries", "1", "--key-file", "-", device},
+		Stdin: []byte(passphrase),
+	}
 	r, err := h.Run(ctx, c)
 	switch {
 	case err != nil:
@@ -261,7 +265,7 @@ func isOlderThan(m []string, major, minor int) bool {
 	// The regular expression matches only digits.
 	a, _ := strconv.Atoi(m[1])
 	b, _ := strconv.Atoi(m[2])
-	return a < major || a == major && b < minor
+	return a < major || (a == major && b < minor)
 }
 
 func firstLine(s string) string {

@@ -17,9 +17,11 @@ func (p *planner) initiatorUp() error {
 	path, found := p.findController(c)
 	if !found {
 		if !p.scanned.fabrics {
-			p.step(0, provider.EffectAttach, "load the NVMe initiator kernel module", "", "modprobe", "nvme-"+p.n.Transport)
+			p.step(0, provider.EffectAttach, "load the NVMe initiator kernel module", "", "modprobe",
+				"nvme-"+p.n.Transport)
 		}
-		p.step(0, provider.EffectAttach, "connect to the NVMe target", "", "nvme", "connect", "--transport="+p.n.Transport,
+		p.step(0, provider.EffectAttach, "connect to the NVMe target", "", "nvme", "connect",
+			"--transport="+p.n.Transport,
 			"--traddr="+p.n.Address, "--trsvcid="+strconv.Itoa(p.n.Port), "--nqn="+p.n.Subsystem)
 		for i := range p.in.Volumes {
 			p.previewDevice(&p.in.Volumes[i])
@@ -58,9 +60,12 @@ func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
 		return nil
 	}
 	if r.uuid != p.namespaceUUID(v.Number) {
-		return apierror.New(v1.FailExistsVolume, "The namespace that the NVMe target exports is not volume %d of resource '%s'.", v.Number, p.in.Resource.Name).
+		return apierror.New(v1.FailExistsVolume,
+			"The namespace that the NVMe target exports is not volume %d of resource '%s'.",
+			v.Number, p.in.Resource.Name).
 			Because("its UUID is '%s' instead of '%s'", r.uuid, p.namespaceUUID(v.Number)).
-			Fix("If '%s' is not needed on this node, disconnect it. The satellite reconnects automatically.", p.n.Subsystem).Ref("RscDfn", p.in.Resource.Name)
+			Fix("If '%s' is not needed on this node, disconnect it. The satellite reconnects automatically.",
+				p.n.Subsystem).Ref("RscDfn", p.in.Resource.Name)
 	}
 	if r.sizeKiB < v.SizeKiB && !v.Gross {
 		p.wait("Volume %d has %d KiB on the NVMe target instead of %d KiB.", v.Number, r.sizeKiB, v.SizeKiB)
@@ -73,7 +78,12 @@ func (p *planner) remoteVolume(v *link.Volume, c *connection) error {
 		d.SizeKiB = max(d.SizeKiB, v.SizeKiB)
 	}
 	p.out.Devices[v.Number] = d
-	p.out.Volumes[v.Number] = link.LayerReport{Layer: v1.LayerTypeNvme, DevicePath: dev, UsableKiB: r.sizeKiB, DiskState: "Attached"}
+	p.out.Volumes[v.Number] = link.LayerReport{
+		Layer:      v1.LayerTypeNvme,
+		DevicePath: dev,
+		UsableKiB:  r.sizeKiB,
+		DiskState:  "Attached",
+	}
 	return nil
 }
 
@@ -82,24 +92,33 @@ func (p *planner) previewDevice(v *link.Volume) {
 	if !p.in.Preview {
 		return
 	}
-	p.out.Devices[v.Number] = layer.Device{Path: fmt.Sprintf("/dev/storage-of/%s/%d.nvme", p.in.Resource.Name, v.Number),
-		SizeKiB: v.SizeKiB, Planned: true, Parts: p.in.Lower[v.Number].Parts}
+	p.out.Devices[v.Number] = layer.Device{
+		Path:    fmt.Sprintf("/dev/storage-of/%s/%d.nvme", p.in.Resource.Name, v.Number),
+		SizeKiB: v.SizeKiB,
+		Planned: true,
+		Parts:   p.in.Lower[v.Number].Parts,
+	}
 }
 
 // initiatorDown disconnects from the target when the entire resource is taken down. A single volume
 // disappears when the target removes it.
 func (p *planner) initiatorDown() error {
 	c := p.scanned.connected[p.n.Subsystem]
-	if c != nil && p.owns(c) || p.in.Reactivated {
+	if (c != nil && p.owns(c)) || p.in.Reactivated {
 		for _, v := range p.in.Volumes {
 			r, exists := p.namespace(c, v.Number)
 			if reason := p.busy(r.device); exists && reason != "" && !p.in.Preview {
-				return apierror.New(v1.FailInUse, "Cannot disconnect volume %d of resource '%s' because it is in use on this node.", v.Number, p.in.Resource.Name).
-					Because("/dev/%s: %s", r.device, reason).Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").Ref("RscDfn", p.in.Resource.Name)
+				return apierror.New(v1.FailInUse,
+					"Cannot disconnect volume %d of resource '%s' because it is in use on this node.",
+					v.Number, p.in.Resource.Name).
+					Because("/dev/%s: %s", r.device, reason).
+					Fix("Unmount it or stop the processes that use it. The operation then continues automatically.").
+					Ref("RscDfn", p.in.Resource.Name)
 			}
 		}
 		if p.in.EntireResource {
-			p.step(0, provider.EffectDetach, "disconnect from the NVMe target", "", "nvme", "disconnect", "--nqn="+p.n.Subsystem)
+			p.step(0, provider.EffectDetach, "disconnect from the NVMe target", "", "nvme", "disconnect",
+				"--nqn="+p.n.Subsystem)
 			return nil
 		}
 	}

@@ -50,7 +50,8 @@ func (*Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 		return err == nil && r.ExitCode == 0
 	}
 	if !canLoad("nvmet") {
-		out.Reasons = append(out.Reasons, "the running kernel has no module nvmet; install the kernel package that contains it")
+		out.Reasons = append(out.Reasons,
+			"the running kernel has no module nvmet; install the kernel package that contains it")
 	}
 	var missing []string
 	for _, t := range []string{"tcp", "rdma"} {
@@ -60,9 +61,12 @@ func (*Layer) Support(ctx context.Context, h hostio.Host) layer.Support {
 	}
 	switch len(missing) {
 	case 1:
-		out.Warnings = append(out.Warnings, "NVMe cannot use the transport "+missing[0]+": the kernel has no module nvmet-"+missing[0]+" or nvme-"+missing[0])
+		out.Warnings = append(out.Warnings, "NVMe cannot use the transport "+missing[0]+
+			": the kernel has no module nvmet-"+missing[0]+" or nvme-"+missing[0])
 	case 2:
-		out.Reasons = append(out.Reasons, "the running kernel supports neither transport; it needs the modules nvmet-tcp and nvme-tcp, or nvmet-rdma and nvme-rdma")
+		out.Reasons = append(out.Reasons,
+			"the running kernel supports neither transport; it needs the modules nvmet-tcp and nvme-tcp, "+
+				"or nvmet-rdma and nvme-rdma")
 	}
 	return out
 }
@@ -88,11 +92,17 @@ func (*Layer) Plan(in layer.Input) (layer.Output, error) {
 	}
 	n := in.Resource.NVMe
 	if n == nil {
-		return layer.Output{}, apierror.New(v1.FailInvalidConfig, "The NVMe settings of resource '%s' are missing.", in.Resource.Name).
+		return layer.Output{}, apierror.New(v1.FailInvalidConfig, "The NVMe settings of resource '%s' are missing.",
+			in.Resource.Name).
 			Because("the controller did not send them").Fix("Use a controller that supports the NVME layer.")
 	}
-	p := &planner{in: in, n: n, scanned: s, out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
-		Released: map[int]bool{}, Created: map[int]bool{}}}
+	p := &planner{
+		in:      in,
+		n:       n,
+		scanned: s,
+		out: layer.Output{Devices: map[int]layer.Device{}, Volumes: map[int]link.LayerReport{},
+			Released: map[int]bool{}, Created: map[int]bool{}},
+	}
 	p.probed, _ = in.Probed.(*probeResult)
 	if err := p.validate(); err != nil && !in.Down {
 		return p.out, err
@@ -127,11 +137,13 @@ func (p *planner) validate() error {
 	case n.Address == "" && n.Initiator:
 		problem = "no node exports the resource as an NVMe target, or that node has no network interface"
 	case n.Address == "" || strings.ContainsAny(n.Address, " \n,/"):
-		problem = fmt.Sprintf("the target address '%s' is invalid (network interface, property NVMe/PrefNic)", n.Address)
+		problem = fmt.Sprintf("the target address '%s' is invalid (network interface, property NVMe/PrefNic)",
+			n.Address)
 	default:
 		return nil
 	}
-	return apierror.New(v1.FailInvalidConfig, "Cannot set up NVMe for resource '%s'.", p.in.Resource.Name).Because("%s", problem).
+	return apierror.New(v1.FailInvalidConfig, "Cannot set up NVMe for resource '%s'.", p.in.Resource.Name).
+		Because("%s", problem).
 		Fix("Correct the property or the node's network interface.").Ref("RscDfn", p.in.Resource.Name)
 }
 
@@ -164,12 +176,20 @@ func nsid(volume int) int { return provider.Export{Volume: volume}.NSID() }
 
 // knownErrors maps error output of the nvme tool and the kernel to explanations.
 var knownErrors = []struct{ match, message, fix string }{
-	{"Connection refused", "The NVMe target does not respond.", "Check that the resource is ready on the target node and that no firewall blocks the connection."},
-	{"No route to host", "The NVMe target is unreachable.", "Check the network between the nodes, and the property NVMe/PrefNic."},
+	{"Connection refused", "The NVMe target does not respond.",
+		"Check that the resource is ready on the target node and that no firewall blocks the connection."},
+	{"No route to host", "The NVMe target is unreachable.",
+		"Check the network between the nodes, and the property NVMe/PrefNic."},
 	{"timed out", "The NVMe target does not respond.", "Check the network between the nodes, and the firewall."},
-	{"nvme-fabrics", "The NVMe over Fabrics kernel module is not loaded.", "Run modprobe nvme-fabrics, or install the kernel package that contains it."},
-	{"Address already in use", "The port of the NVMe target is already in use.", "Set another port with the property NVMe/Port."},
-	{"Cannot assign requested address", "The address on which the NVMe target should listen does not exist on the node.", "Correct the node's network interface or the property NVMe/PrefNic."},
+	{"nvme-fabrics", "The NVMe over Fabrics kernel module is not loaded.",
+		"Run modprobe nvme-fabrics, or install the kernel package that contains it."},
+	{"Address already in use", "The port of the NVMe target is already in use.",
+		"Set another port with the property NVMe/Port."},
+	{
+		"Cannot assign requested address",
+		"The address on which the NVMe target should listen does not exist on the node.",
+		"Correct the node's network interface or the property NVMe/PrefNic.",
+	},
 }
 
 // Explain implements layer.Explainer. It returns nil if it does not recognize the output.
@@ -177,7 +197,8 @@ func (*Layer) Explain(c hostio.Cmd, r hostio.Result) error {
 	output := strings.TrimSpace(string(r.Stderr) + "\n" + string(r.Stdout))
 	for _, k := range knownErrors {
 		if strings.Contains(output, k.match) {
-			return apierror.New(v1.FailUnknownError, "%s", k.message).Because("%s reported: %s", c.Argv[0], strings.ReplaceAll(output, "\n", "; ")).Fix("%s", k.fix)
+			return apierror.New(v1.FailUnknownError, "%s", k.message).
+				Because("%s reported: %s", c.Argv[0], strings.ReplaceAll(output, "\n", "; ")).Fix("%s", k.fix)
 		}
 	}
 	return nil

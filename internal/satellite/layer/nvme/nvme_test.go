@@ -32,7 +32,15 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	p := &pair{t: t, net: simhost.NewNetwork(), target: simhost.NewMachine("a"), client: simhost.NewMachine("b"), identity: testIdentity, volumes: 2, sizeKiB: 1 << 20}
+	p := &pair{
+		t:        t,
+		net:      simhost.NewNetwork(),
+		target:   simhost.NewMachine("a"),
+		client:   simhost.NewMachine("b"),
+		identity: testIdentity,
+		volumes:  2,
+		sizeKiB:  1 << 20,
+	}
 	f := simhost.NewFabric(p.net)
 	simhost.NewNVMe(p.target, f)
 	simhost.NewNVMe(p.client, f)
@@ -42,7 +50,18 @@ func newPair(t *testing.T) *pair {
 }
 
 func (p *pair) input(initiator, down bool) layer.Input {
-	r := &link.Resource{Name: "r", UUID: "u", NVMe: &link.NVMe{Subsystem: testNQN, Initiator: initiator, Transport: "tcp", Address: "10.0.0.1", Port: 4420, Identity: p.identity}}
+	r := &link.Resource{
+		Name: "r",
+		UUID: "u",
+		NVMe: &link.NVMe{
+			Subsystem: testNQN,
+			Initiator: initiator,
+			Transport: "tcp",
+			Address:   "10.0.0.1",
+			Port:      4420,
+			Identity:  p.identity,
+		},
+	}
 	in := layer.Input{Resource: r, Down: down, EntireResource: down, Lower: map[int]layer.Device{}}
 	for i := range p.volumes {
 		in.Volumes = append(in.Volumes, link.Volume{Number: i, UUID: "v", SizeKiB: p.sizeKiB})
@@ -180,7 +199,10 @@ func TestConnectionRefusedIsExplained(t *testing.T) {
 	if err == nil {
 		t.Fatal("want an error")
 	}
-	layertest.WantError(t, New().Explain(hostio.Command("nvme", "connect"), hostio.Result{ExitCode: 1, Stderr: []byte(err.Error())}), "does not respond")
+	layertest.WantError(t, New().Explain(hostio.Command("nvme", "connect"), hostio.Result{
+		ExitCode: 1,
+		Stderr:   []byte(err.Error()),
+	}), "does not respond")
 }
 
 // TestGrow checks that the initiator sees the new size once the target has grown.
@@ -213,7 +235,8 @@ func TestDeleteOneVolume(t *testing.T) {
 	p.mustSettle(p.target, in)
 	p.volumes = 1
 	p.mustSettle(p.target, p.input(false, false))
-	if out := p.mustSettle(p.client, p.input(true, false)); !out.Devices[0].Present || p.client.DeviceSize("/dev/nvme0n2") >= 0 {
+	if out := p.mustSettle(p.client, p.input(true, false)); !out.Devices[0].Present ||
+		p.client.DeviceSize("/dev/nvme0n2") >= 0 {
 		t.Errorf("devices %v", out.Devices)
 	}
 }

@@ -99,8 +99,9 @@ func readAttributes(ctx context.Context, h hostio.Host, c hostio.Cmd) (map[strin
 	return out, nil
 }
 
-var attributePattern = regexp.MustCompile(`^(/.*?/(?:attr_serial|attr_allow_any_host|device_path|device_uuid|enable|addr_[a-z]+|` +
-	`subsysnqn|address|transport|state|nsid|uuid|size)):(.*)$`)
+var attributePattern = regexp.MustCompile(
+	`^(/.*?/(?:attr_serial|attr_allow_any_host|device_path|device_uuid|enable|addr_[a-z]+|` +
+		`subsysnqn|address|transport|state|nsid|uuid|size)):(.*)$`)
 
 // splitLine splits a FILE:VALUE line. It cannot split at the first colon, because subsystem names, which are
 // directory names, contain colons.
@@ -118,8 +119,9 @@ func (s *scanResult) readTargets(ctx context.Context, h hostio.Host) error {
 		return err
 	}
 	s.loaded = true
-	v, err := readAttributes(ctx, h, hostio.Command("grep", "-r", "--include=attr_serial", "--include=attr_allow_any_host", "--include=device_path",
-		"--include=device_uuid", "--include=enable", "--include=addr_*", "", configDir))
+	v, err := readAttributes(ctx, h,
+		hostio.Command("grep", "-r", "--include=attr_serial", "--include=attr_allow_any_host", "--include=device_path",
+			"--include=device_uuid", "--include=enable", "--include=addr_*", "", configDir))
 	if err != nil {
 		return err
 	}
@@ -128,7 +130,11 @@ func (s *scanResult) readTargets(ctx context.Context, h hostio.Host) error {
 		return err
 	}
 	for _, dir := range subs {
-		s.subsystems[path.Base(dir)] = &subsystem{serial: v[dir+"/attr_serial"], anyHost: v[dir+"/attr_allow_any_host"] == "1", namespaces: map[int]*namespace{}}
+		s.subsystems[path.Base(dir)] = &subsystem{
+			serial:     v[dir+"/attr_serial"],
+			anyHost:    v[dir+"/attr_allow_any_host"] == "1",
+			namespaces: map[int]*namespace{},
+		}
 	}
 	namespaceDirs, err := h.Glob(ctx, configDir+"/subsystems/*/namespaces/*")
 	if err != nil {
@@ -140,7 +146,11 @@ func (s *scanResult) readTargets(ctx context.Context, h hostio.Host) error {
 		if err != nil || sub == nil {
 			return fmt.Errorf("%s changed during the scan", dir)
 		}
-		sub.namespaces[n] = &namespace{path: v[dir+"/device_path"], uuid: strings.ToLower(v[dir+"/device_uuid"]), enabled: v[dir+"/enable"] == "1"}
+		sub.namespaces[n] = &namespace{
+			path:    v[dir+"/device_path"],
+			uuid:    strings.ToLower(v[dir+"/device_uuid"]),
+			enabled: v[dir+"/enable"] == "1",
+		}
 	}
 	return s.readPorts(ctx, h, v)
 }
@@ -155,7 +165,12 @@ func (s *scanResult) readPorts(ctx context.Context, h hostio.Host, v map[string]
 		if err != nil {
 			return fmt.Errorf("invalid port number in %s: %w", dir, err)
 		}
-		s.ports[n] = &port{transport: v[dir+"/addr_trtype"], address: v[dir+"/addr_traddr"], family: v[dir+"/addr_adrfam"], service: v[dir+"/addr_trsvcid"]}
+		s.ports[n] = &port{
+			transport: v[dir+"/addr_trtype"],
+			address:   v[dir+"/addr_traddr"],
+			family:    v[dir+"/addr_adrfam"],
+			service:   v[dir+"/addr_trsvcid"],
+		}
 	}
 	links, err := h.Glob(ctx, configDir+"/ports/*/subsystems/*")
 	if err != nil {
@@ -177,8 +192,10 @@ var blockDevicePattern = regexp.MustCompile(`^nvme\d+n\d+$`)
 
 func (s *scanResult) readInitiators(ctx context.Context, h hostio.Host) error {
 	var files []string
-	for _, pattern := range []string{controllerDir + "/nvme*/subsysnqn", controllerDir + "/nvme*/address", controllerDir + "/nvme*/transport",
-		controllerDir + "/nvme*/state", controllerDir + "/nvme*/nvme*n*/nsid", controllerDir + "/nvme*/nvme*n*/uuid", controllerDir + "/nvme*/nvme*n*/size",
+	for _, pattern := range []string{controllerDir + "/nvme*/subsysnqn", controllerDir + "/nvme*/address",
+		controllerDir + "/nvme*/transport",
+		controllerDir + "/nvme*/state", controllerDir + "/nvme*/nvme*n*/nsid", controllerDir + "/nvme*/nvme*n*/uuid",
+		controllerDir + "/nvme*/nvme*n*/size",
 		subsystemDir + "/nvme-subsys*/subsysnqn", subsystemDir + "/nvme-subsys*/nvme*n*/nsid",
 		subsystemDir + "/nvme-subsys*/nvme*n*/uuid", subsystemDir + "/nvme-subsys*/nvme*n*/size"} {
 		found, err := h.Glob(ctx, pattern)
@@ -201,7 +218,8 @@ func (s *scanResult) readInitiators(ctx context.Context, h hostio.Host) error {
 			c := s.connection(v[f])
 			if strings.HasPrefix(dir, controllerDir+"/") {
 				a := parseAddress(v[dir+"/address"])
-				c.paths = append(c.paths, controller{path.Base(dir), v[dir+"/transport"], a["traddr"], a["trsvcid"], v[dir+"/state"]})
+				c.paths = append(c.paths, controller{path.Base(dir), v[dir+"/transport"], a["traddr"], a["trsvcid"],
+					v[dir+"/state"]})
 			}
 		case path.Base(f) == "nsid" && blockDevicePattern.MatchString(path.Base(dir)):
 			s.addNamespace(dir, v)
@@ -225,7 +243,11 @@ func (s *scanResult) addNamespace(dir string, v map[string]string) {
 	if badID != nil || badSize != nil {
 		return
 	}
-	s.connection(v[path.Dir(dir)+"/subsysnqn"]).namespaces[n] = remoteNamespace{device: path.Base(dir), uuid: strings.ToLower(v[dir+"/uuid"]), sizeKiB: sectors / 2}
+	s.connection(v[path.Dir(dir)+"/subsysnqn"]).namespaces[n] = remoteNamespace{
+		device:  path.Base(dir),
+		uuid:    strings.ToLower(v[dir+"/uuid"]),
+		sizeKiB: sectors / 2,
+	}
 }
 
 // parseAddress parses a controller address such as traddr=10.0.0.1,trsvcid=4420.
@@ -276,7 +298,9 @@ func (*Layer) Probe(ctx context.Context, h hostio.Host, in layer.Input) (any, er
 }
 
 func rescan(ctx context.Context, h hostio.Host, in layer.Input, c *connection) error {
-	needsRescan := slices.ContainsFunc(in.Volumes, func(v link.Volume) bool { return c.namespaces[nsid(v.Number)].sizeKiB < v.SizeKiB })
+	needsRescan := slices.ContainsFunc(in.Volumes, func(v link.Volume) bool {
+		return c.namespaces[nsid(v.Number)].sizeKiB < v.SizeKiB
+	})
 	for _, p := range c.paths {
 		if !needsRescan || p.state != "live" {
 			continue

@@ -74,9 +74,11 @@ func (p *planner) checkOwnership(sub *subsystem) error {
 	if len(sub.namespaces) == 0 && !p.isLinkedToPort() {
 		return nil
 	}
-	return apierror.New(v1.FailExistsResource, "The NVMe subsystem '%s' on this node does not belong to resource '%s'.", p.n.Subsystem, p.in.Resource.Name).
+	return apierror.New(v1.FailExistsResource, "The NVMe subsystem '%s' on this node does not belong to resource '%s'.",
+		p.n.Subsystem, p.in.Resource.Name).
 		Because("its serial number is '%s' instead of '%s'", sub.serial, p.serial()).
-		Fix("If it is not needed, remove it. Otherwise, use another name for the resource.").Ref("RscDfn", p.in.Resource.Name)
+		Fix("If it is not needed, remove it. Otherwise, use another name for the resource.").
+		Ref("RscDfn", p.in.Resource.Name)
 }
 
 func (p *planner) isLinkedToPort() bool {
@@ -140,7 +142,8 @@ func (p *planner) portUp() error {
 	number, have := p.findPort(want)
 	if number < 0 {
 		return apierror.New(v1.FailPoolExhaustedTCPPort, "No free port number is left in the kernel's NVMe target.").
-			Because("the numbers %d to %d are all in use", firstPort, lastPort).Fix("Remove unused ports from %s/ports.", configDir)
+			Because("the numbers %d to %d are all in use", firstPort, lastPort).
+			Fix("Remove unused ports from %s/ports.", configDir)
 	}
 	dir := configDir + "/ports/" + strconv.Itoa(number)
 	if have == nil {

@@ -173,8 +173,10 @@ func Plan(targets []Target, s *State) ([]layer.Step, error) {
 		}
 		if len(want) > 0 && len(s.files) == 0 {
 			return nil, apierror.New(v1.FailInvalidProp, "Cannot set the I/O limits of volume %d.", t.Volume).
-				Because("the node has no control groups with I/O limits: neither %s nor %s exists", blkio+"*", root+"/*/io.max").
-				Fix("Enable the 'io' controller in %s/cgroup.subtree_control, or remove the sys/fs/blkio_throttle_* properties.", root)
+				Because("the node has no control groups with I/O limits: neither %s nor %s exists",
+					blkio+"*", root+"/*/io.max").
+				Fix("Enable the 'io' controller in %s/cgroup.subtree_control, "+
+					"or remove the sys/fs/blkio_throttle_* properties.", root)
 		}
 		if number := s.numbers[t.Path]; number != "" {
 			steps = append(steps, s.steps(t, number, want)...)

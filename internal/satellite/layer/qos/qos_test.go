@@ -44,7 +44,12 @@ func (k fakeHost) Glob(_ context.Context, pattern string) (out []string, err err
 }
 
 func v1Files(write string) fakeHost {
-	return fakeHost{blkio + "read_bps_device": "", blkio + "write_bps_device": write, blkio + "read_iops_device": "", blkio + "write_iops_device": "8:0 5\n"}
+	return fakeHost{
+		blkio + "read_bps_device":   "",
+		blkio + "write_bps_device":  write,
+		blkio + "read_iops_device":  "",
+		blkio + "write_iops_device": "8:0 5\n",
+	}
 }
 
 func TestPlan(t *testing.T) {
@@ -56,17 +61,39 @@ func TestPlan(t *testing.T) {
 		want    []string
 		wantErr string
 	}{
-		"v1 set":          {node: v1Files(""), props: limited, want: []string{blkio + "write_bps_device < 253:4 1048576"}},
-		"v1 already set":  {node: v1Files("253:4 1048576\n"), props: limited},
-		"v1 change":       {node: v1Files("253:4 99\n"), props: limited, want: []string{blkio + "write_bps_device < 253:4 1048576"}},
+		"v1 set": {
+			node:  v1Files(""),
+			props: limited,
+			want:  []string{blkio + "write_bps_device < 253:4 1048576"},
+		},
+		"v1 already set": {node: v1Files("253:4 1048576\n"), props: limited},
+		"v1 change": {
+			node:  v1Files("253:4 99\n"),
+			props: limited,
+			want:  []string{blkio + "write_bps_device < 253:4 1048576"},
+		},
 		"v1 remove":       {node: v1Files("253:4 99\n8:0 1\n"), want: []string{blkio + "write_bps_device < 253:4 0"}},
 		"v1 other device": {node: v1Files("8:0 1\n")},
-		"v2 set":          {node: fakeHost{system: ""}, props: limited, want: []string{system + " < 253:4 rbps=max wbps=1048576 riops=max wiops=max"}},
-		"v2 already set":  {node: fakeHost{system: "253:4 rbps=max wbps=1048576 riops=max wiops=max\n"}, props: limited},
-		"v2 remove":       {node: fakeHost{system: "253:4 rbps=7 wbps=max riops=max wiops=max\n"}, want: []string{system + " < 253:4 rbps=max wbps=max riops=max wiops=max"}},
-		"nothing":         {node: fakeHost{}},
-		"no groups":       {node: fakeHost{}, props: limited, wantErr: "control groups"},
-		"not a number":    {node: v1Files(""), props: map[string]string{"sys/fs/blkio_throttle_read": "1M"}, wantErr: "sys/fs/blkio_throttle_read"},
+		"v2 set": {
+			node:  fakeHost{system: ""},
+			props: limited,
+			want:  []string{system + " < 253:4 rbps=max wbps=1048576 riops=max wiops=max"},
+		},
+		"v2 already set": {
+			node:  fakeHost{system: "253:4 rbps=max wbps=1048576 riops=max wiops=max\n"},
+			props: limited,
+		},
+		"v2 remove": {
+			node: fakeHost{system: "253:4 rbps=7 wbps=max riops=max wiops=max\n"},
+			want: []string{system + " < 253:4 rbps=max wbps=max riops=max wiops=max"},
+		},
+		"nothing":   {node: fakeHost{}},
+		"no groups": {node: fakeHost{}, props: limited, wantErr: "control groups"},
+		"not a number": {
+			node:    v1Files(""),
+			props:   map[string]string{"sys/fs/blkio_throttle_read": "1M"},
+			wantErr: "sys/fs/blkio_throttle_read",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			targets := []Target{{Path: "/dev/vg/r", Props: c.props}}

@@ -100,7 +100,8 @@ func startSector(v *link.Volume) (int64, error) {
 		return 0, err
 	}
 	if n%(blockSize/512) != 0 {
-		return 0, devmapper.BadProperty(keyStart, v.Props[keyStart], "a multiple of 8, because the cache uses 4 KiB blocks")
+		return 0, devmapper.BadProperty(keyStart, v.Props[keyStart],
+			"a multiple of 8, because the cache uses 4 KiB blocks")
 	}
 	return n, nil
 }
@@ -119,7 +120,8 @@ func options(props map[string]string) ([]string, error) {
 	var out []string
 	for _, o := range []struct{ key, word string }{
 		{"StartSector", "start_sector"}, {"HighWatermark", "high_watermark"}, {"LowWatermark", "low_watermark"},
-		{"WritebackJobs", "writeback_jobs"}, {"AutocommitBlocks", "autocommit_blocks"}, {"AutocommitTime", "autocommit_time"},
+		{"WritebackJobs", "writeback_jobs"}, {"AutocommitBlocks", "autocommit_blocks"},
+		{"AutocommitTime", "autocommit_time"},
 	} {
 		key := "Writecache/Options/" + o.key
 		n, err := devmapper.IntProperty(props, key, -1)
@@ -168,7 +170,8 @@ func failureReason(d devmapper.Device) string {
 	return ""
 }
 
-var errFailed = errors.New("the write cache reports an error from an underlying device and may hold data that was not written back")
+var errFailed = errors.New("the write cache reports an error from an underlying device and may hold data that was " +
+	"not written back")
 
 // drain makes the kernel write the cache back. The flush command returns when the writeback is complete, and
 // fails if it cannot be completed.

@@ -32,7 +32,8 @@ func (l host) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, error) {
 	}
 	start := time.Now()
 	r, err := l.Host.Run(ctx, c)
-	attrs := []slog.Attr{slog.String("command", c.String()), slog.Duration("took", time.Since(start)), slog.Int("exit", r.ExitCode)}
+	attrs := []slog.Attr{slog.String("command", c.String()), slog.Duration("took", time.Since(start)),
+		slog.Int("exit", r.ExitCode)}
 	if err != nil {
 		attrs = append(attrs, slog.String("err", err.Error()))
 	}

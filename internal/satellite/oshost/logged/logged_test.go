@@ -21,7 +21,10 @@ func (fakeHost) Run(context.Context, hostio.Cmd) (hostio.Result, error) {
 func TestLoggedKeepsSecrets(t *testing.T) {
 	var out bytes.Buffer
 	h := Host(fakeHost{}, slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
-	if _, err := h.Run(context.Background(), hostio.Cmd{Argv: []string{"cryptsetup", "open"}, Stdin: []byte("the passphrase")}); err != nil {
+	if _, err := h.Run(context.Background(), hostio.Cmd{
+		Argv:  []string{"cryptsetup", "open"},
+		Stdin: []byte("the passphrase"),
+	}); err != nil {
 		t.Fatal(err)
 	}
 	got := out.String()

@@ -85,8 +85,10 @@ func Run(ctx context.Context, env Env, args []string) error {
 		fmt.Fprint(env.Out, Usage)
 		return nil
 	}
-	verbs := map[string]func(*invocation) error{"ls": (*invocation).list, "status": (*invocation).status, "cat": (*invocation).cat, "enable": (*invocation).enable,
-		"disable": (*invocation).disable, "restart": (*invocation).restart, "rm": (*invocation).remove, "evict": (*invocation).evict, "start-until": (*invocation).startUntil}
+	verbs := map[string]func(*invocation) error{"ls": (*invocation).list, "status": (*invocation).status,
+		"cat": (*invocation).cat, "enable": (*invocation).enable,
+		"disable": (*invocation).disable, "restart": (*invocation).restart, "rm": (*invocation).remove,
+		"evict": (*invocation).evict, "start-until": (*invocation).startUntil}
 	run, known := verbs[args[0]]
 	if !known && args[0] != "edit" {
 		return &UsageError{fmt.Sprintf("unknown command %q\n%s", args[0], Usage)}
@@ -157,15 +159,20 @@ func (c *invocation) parse(verb string, args []string) (names []string, err erro
 		}
 		names, args = append(names, f.Arg(0)), f.Args()[1:]
 	}
-	if c.delay < 0 || c.keepMasked && c.unmask {
-		return nil, &UsageError{verb + ": --delay must not be negative, and --keep-masked and --unmask are mutually exclusive"}
+	if c.delay < 0 || (c.keepMasked && c.unmask) {
+		return nil, &UsageError{
+			verb + ": --delay must not be negative, and --keep-masked and --unmask are mutually exclusive",
+		}
 	}
 	return names, nil
 }
 
 // forward runs the command with drbd-reactorctl.
 func (c *invocation) forward(args []string) error {
-	r, err := c.Host.Run(c.ctx, hostio.Cmd{Argv: append([]string{"drbd-reactorctl"}, args...), Timeout: 5 * time.Minute})
+	r, err := c.Host.Run(c.ctx, hostio.Cmd{
+		Argv:    append([]string{"drbd-reactorctl"}, args...),
+		Timeout: 5 * time.Minute,
+	})
 	if err != nil {
 		return fmt.Errorf("drbd-reactor is active on this node: %w", err)
 	}

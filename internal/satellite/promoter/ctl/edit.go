@@ -34,7 +34,11 @@ func (c *invocation) edit(names []string) error {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	draft := name + ".draft"
-	if err := c.Host.WriteFile(c.ctx, hostio.File{Path: draft, Data: text, Exclusive: true}); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := c.Host.WriteFile(c.ctx, hostio.File{
+		Path:      draft,
+		Data:      text,
+		Exclusive: true,
+	}); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("write %s: %w", draft, err)
 	}
 	if err := c.Edit(c.ctx, draft); err != nil {
@@ -51,7 +55,9 @@ func (c *invocation) edit(names []string) error {
 
 func (c *invocation) startUntil() error {
 	if !c.hasNames || len(c.files) != 1 || c.files[0].enabled {
-		return &UsageError{"start-until: specify a unit or a number, and a disabled file; run 'disable --now' on all nodes first"}
+		return &UsageError{
+			"start-until: specify a unit or a number, and a disabled file; run 'disable --now' on all nodes first",
+		}
 	}
 	parsed, _, err := c.read(c.files[0])
 	if err != nil {
@@ -64,5 +70,6 @@ func (c *invocation) startUntil() error {
 			}
 		}
 	}
-	return &UsageError{fmt.Sprintf("start-until: the start list has no entry %q; 'reactor ls' shows the entries", c.until)}
+	return &UsageError{fmt.Sprintf("start-until: the start list has no entry %q; 'reactor ls' shows the entries",
+		c.until)}
 }

@@ -91,7 +91,8 @@ func (c *invocation) setEnabled(enable bool) error {
 		}
 		err = c.Host.WriteFile(c.ctx, hostio.File{Path: to.currentPath(), Data: text, Exclusive: true})
 		if errors.Is(err, fs.ErrExist) {
-			return &UsageError{fmt.Sprintf("both %s and %s exist; remove one of them", f.currentPath(), to.currentPath())}
+			return &UsageError{fmt.Sprintf("both %s and %s exist; remove one of them",
+				f.currentPath(), to.currentPath())}
 		}
 		if err != nil {
 			return fmt.Errorf("write %s: %w", to.currentPath(), err)
@@ -113,7 +114,10 @@ func (c *invocation) restart() error {
 
 func (c *invocation) remove() error {
 	if !c.hasNames || !c.force {
-		return &UsageError{"rm: specify the files and --force; running services keep running unless their configuration says otherwise"}
+		return &UsageError{
+			"rm: specify the files and --force; running services keep running unless their configuration " +
+				"says otherwise",
+		}
 	}
 	for _, f := range c.files {
 		if err := c.Host.Remove(c.ctx, f.currentPath()); err != nil {
@@ -168,7 +172,8 @@ func (c *invocation) evictAndRun(names []string, fn func() error) error {
 		case len(stillPrimary) == 0:
 			return fn()
 		case waited >= stopTimeout || c.ctx.Err() != nil:
-			return fmt.Errorf("the services of %v did not stop; see the satellite's log: journalctl -u holdfast-satellite", stillPrimary)
+			return fmt.Errorf("the services of %v did not stop; see the satellite's log: "+
+				"journalctl -u holdfast-satellite", stillPrimary)
 		}
 		c.Sleep(c.ctx, time.Second)
 	}

@@ -60,7 +60,13 @@ func (c *invocation) primary(resource string) string {
 }
 
 func (c *invocation) status() error {
-	out := report{Promoter: []promoterStatus{}, Prometheus: []snippet.Exporter{}, Debugger: []any{}, UMH: []any{}, AgentX: []any{}}
+	out := report{
+		Promoter:   []promoterStatus{},
+		Prometheus: []snippet.Exporter{},
+		Debugger:   []any{},
+		UMH:        []any{},
+		AgentX:     []any{},
+	}
 	var result error
 	for _, f := range c.files {
 		s, _, err := c.read(f)
@@ -93,14 +99,22 @@ func (c *invocation) statusOf(f file, r reactor.Service) promoterStatus {
 		p.PrimaryOn = unknownNode
 	}
 	allRunning := primary == local
-	p.Dependencies = []unit{{Name: "drbd-promote@" + r.Resource + ".service", Status: unitStatus(primary == local), Freezer: "running"}}
+	p.Dependencies = []unit{{
+		Name:    "drbd-promote@" + r.Resource + ".service",
+		Status:  unitStatus(primary == local),
+		Freezer: "running",
+	}}
 	for _, e := range r.Start {
 		running, err := promoter.IsRunning(c.ctx, c.Host, e, r.Resource)
 		if err != nil {
 			fmt.Fprintln(c.Err, err)
 		}
 		allRunning = allRunning && running
-		p.Dependencies = append(p.Dependencies, unit{Name: e.Name(r.Resource), Status: unitStatus(running), Freezer: "running"})
+		p.Dependencies = append(p.Dependencies, unit{
+			Name:    e.Name(r.Resource),
+			Status:  unitStatus(running),
+			Freezer: "running",
+		})
 	}
 	p.Status = unitStatus(allRunning)
 	p.Target = unit{Name: "drbd-services@" + r.Resource + ".target", Status: p.Status, Freezer: "running"}
@@ -115,7 +129,8 @@ func (c *invocation) show(p promoterStatus) {
 	case c.node():
 		location = "this node"
 	}
-	fmt.Fprintf(c.Out, "%s:\nPromoter: Resource %s%s currently active on %s\n", strings.TrimSuffix(p.Path, disabledSuffix), p.Resource, disabledLabel(file{enabled: p.Enabled}), location)
+	fmt.Fprintf(c.Out, "%s:\nPromoter: Resource %s%s currently active on %s\n",
+		strings.TrimSuffix(p.Path, disabledSuffix), p.Resource, disabledLabel(file{enabled: p.Enabled}), location)
 	if !p.Enabled {
 		return
 	}

@@ -19,7 +19,10 @@ func (p Placer) grow(ctx context.Context, f link.ServiceFile, s reactor.Service)
 	if f.ExportedKiB == 0 {
 		return nil
 	}
-	marker := hostio.File{Path: grownPrefix + s.Resource, Data: fmt.Appendln(nil, gatewayconf.Checksum(f.Text), f.ExportedKiB)}
+	marker := hostio.File{
+		Path: grownPrefix + s.Resource,
+		Data: fmt.Appendln(nil, gatewayconf.Checksum(f.Text), f.ExportedKiB),
+	}
 	if recorded, err := p.host.ReadFile(ctx, marker.Path); err == nil && string(recorded) == string(marker.Data) {
 		return nil
 	}

@@ -28,7 +28,11 @@ func New(h hostio.Host) Placer { return Placer{h} }
 
 // Place writes and removes files. A failure for one file does not affect the others.
 func (p Placer) Place(ctx context.Context, req link.ServicesRequest) link.ServicesResponse {
-	out := link.ServicesResponse{Problems: map[string]string{}, Local: map[string]string{}, Findings: map[string]link.ServiceFindings{}}
+	out := link.ServicesResponse{
+		Problems: map[string]string{},
+		Local:    map[string]string{},
+		Findings: map[string]link.ServiceFindings{},
+	}
 	recordProblem := func(path string, err error) {
 		if err != nil {
 			out.Problems[path] = err.Error()
@@ -102,7 +106,7 @@ func (p Placer) readOwned(ctx context.Context, path, replaces string) (text stri
 
 func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) error {
 	text, exists, err := p.readOwned(ctx, f.Path, replaces)
-	if err != nil || exists && text == f.Text {
+	if err != nil || (exists && text == f.Text) {
 		return err
 	}
 	parsed, err := snippet.Parse(f.Path, []byte(f.Text))
@@ -137,7 +141,7 @@ func (p Placer) write(ctx context.Context, f link.ServiceFile, replaces string) 
 // exist on this node then.
 func (p Placer) remove(ctx context.Context, path, replaces string) error {
 	_, exists, err := p.readOwned(ctx, path, replaces)
-	if errors.Is(err, errForeign) || err == nil && !exists {
+	if errors.Is(err, errForeign) || (err == nil && !exists) {
 		return nil
 	}
 	if err != nil {

@@ -26,7 +26,10 @@ func (Provider) Kinds() []provider.Kind { return []provider.Kind{{Kind: v1.Provi
 
 // Scan reports every pool as usable, with unlimited space and no devices.
 func (Provider) Scan(_ context.Context, _ hostio.Host, pools []provider.Pool) (provider.Observation, error) {
-	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
+	obs := provider.Observation{
+		Pools:   map[string]provider.PoolState{},
+		Devices: map[string]map[string]provider.Observed{},
+	}
 	for _, p := range pools {
 		obs.Pools[p.Name] = provider.PoolState{Space: provider.Space{
 			TotalKiB: math.MaxInt64, FreeKiB: math.MaxInt64, DataPercent: -1, MetaPercent: -1, GranularityKiB: 1,

@@ -14,8 +14,18 @@ import (
 )
 
 func pool() provider.Pool {
-	return provider.Pool{Name: "cloud", Kind: v1.ProviderKindEbsInit, Backing: "aws",
-		Remote: &link.Remote{Endpoint: "https://ec2.example.com", Region: "eu-central-1", Zone: "eu-central-1a", AccessKey: "AKIA", SecretKey: "topsecret"}}
+	return provider.Pool{
+		Name:    "cloud",
+		Kind:    v1.ProviderKindEbsInit,
+		Backing: "aws",
+		Remote: &link.Remote{
+			Endpoint:  "https://ec2.example.com",
+			Region:    "eu-central-1",
+			Zone:      "eu-central-1a",
+			AccessKey: "AKIA",
+			SecretKey: "topsecret",
+		},
+	}
 }
 
 func TestContract(t *testing.T) {
@@ -27,14 +37,18 @@ func TestContract(t *testing.T) {
 		}
 	}
 	providertest.Run(t, providertest.Harness{
-		Kind: v1.ProviderKindEbsInit, Provider: New(),
+		Kind:     v1.ProviderKindEbsInit,
+		Provider: New(),
 		Setup: func(testing.TB) (*simhost.Machine, provider.Pool) {
 			m := simhost.NewMachine("n1")
 			clouds[m] = simhost.NewEBS(m)
 			return m, pool()
 		},
 		Missing: func(p provider.Pool) provider.Pool { p.Remote = nil; return p },
-		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{"volume without UUID": plant(""), "different UUID": plant("other")},
+		Foreign: map[string]func(*simhost.Machine, provider.Pool, string) error{
+			"volume without UUID": plant(""),
+			"different UUID":      plant("other"),
+		},
 		Linstor: func(p provider.Pool, name string, _ int64) []hostio.Cmd {
 			return []hostio.Cmd{command(p, "create", "--name", name, "--gib", "1")}
 		},
@@ -45,19 +59,26 @@ func TestContract(t *testing.T) {
 
 // TestCommands checks the exact command line, which must not contain the credentials.
 func TestCommands(t *testing.T) {
-	want := provider.Volume{UUID: "u1", Name: "r_00000", SizeKiB: 5<<20 + 1, Props: map[string]string{"EBS/VolumeType": "gp3", "EBS/Tags/owner": "shop"}}
+	want := provider.Volume{
+		UUID:    "u1",
+		Name:    "r_00000",
+		SizeKiB: 5<<20 + 1,
+		Props:   map[string]string{"EBS/VolumeType": "gp3", "EBS/Tags/owner": "shop"},
+	}
 	steps, err := New().Plan(pool(), provider.PoolState{}, want, nil)
 	if err != nil || len(steps) != 1 {
 		t.Fatalf("%v, %v", steps, err)
 	}
-	const line = "holdfast-satellite ebs create --pool cloud --name r_00000 --uuid u1 --type gp3 --tag owner=shop --gib 6"
+	const line = "holdfast-satellite ebs create --pool cloud --name r_00000 --uuid u1 --type gp3 --tag " +
+		"owner=shop --gib 6"
 	if got := steps[0].String(); got != line {
 		t.Errorf("got  %s\nwant %s", got, line)
 	}
 	if !strings.Contains(string(steps[0].Cmd.Stdin), "topsecret") {
 		t.Error("the command does not receive the credentials")
 	}
-	err = New().Explain(hostio.Cmd{}, hostio.Result{Stderr: []byte("ModifyVolume: VolumeModificationRateExceeded: wait")})
+	err = New().Explain(hostio.Cmd{},
+		hostio.Result{Stderr: []byte("ModifyVolume: VolumeModificationRateExceeded: wait")})
 	if f, ok := apierror.As(err); !ok || f.Code != v1.FailEBSCooldown {
 		t.Errorf("a second modification within six hours was explained as %v", err)
 	}

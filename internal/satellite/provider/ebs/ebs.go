@@ -47,8 +47,11 @@ func New() Provider { return Provider{} }
 
 // Kinds returns EBS_INIT, which requires an EC2 instance, and EBS_TARGET.
 func (Provider) Kinds() []provider.Kind {
-	return []provider.Kind{{Kind: v1.ProviderKindEbsInit, Tools: []provider.Tool{{Name: "EC2", Argv: []string{satelliteBinary, "ebs", "version"},
-		Version: regexp.MustCompile(`EC2 (i-[0-9a-f]+)`), Package: satelliteBinary}}}, {Kind: v1.ProviderKindEbsTarget}}
+	return []provider.Kind{{
+		Kind: v1.ProviderKindEbsInit,
+		Tools: []provider.Tool{{Name: "EC2", Argv: []string{satelliteBinary, "ebs", "version"},
+			Version: regexp.MustCompile(`EC2 (i-[0-9a-f]+)`), Package: satelliteBinary}},
+	}, {Kind: v1.ProviderKindEbsTarget}}
 }
 
 // volume is one entry in the output of the list command.
@@ -65,13 +68,22 @@ type volume struct {
 
 // Scan queries EC2 once per pool. A pool whose query is rejected does not affect the other pools.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
-	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
+	obs := provider.Observation{
+		Pools:   map[string]provider.PoolState{},
+		Devices: map[string]map[string]provider.Observed{},
+	}
 	for _, p := range pools {
 		list, err := listVolumes(ctx, h, p)
 		if _, isAPIError := apierror.As(err); err != nil && !isAPIError {
 			return provider.Observation{}, err
 		}
-		space := provider.Space{TotalKiB: maxGiB * gibKiB, FreeKiB: maxGiB * gibKiB, DataPercent: -1, MetaPercent: -1, GranularityKiB: gibKiB}
+		space := provider.Space{
+			TotalKiB:       maxGiB * gibKiB,
+			FreeKiB:        maxGiB * gibKiB,
+			DataPercent:    -1,
+			MetaPercent:    -1,
+			GranularityKiB: gibKiB,
+		}
 		obs.Pools[p.Name] = provider.PoolState{Space: space, Err: err}
 		obs.Devices[p.Name] = devices(p, list)
 	}
@@ -82,7 +94,8 @@ func listVolumes(ctx context.Context, h hostio.Host, p provider.Pool) ([]volume,
 	if p.Remote == nil {
 		return nil, apierror.New(v1.FailNotFoundCryptKey, "Cannot list the volumes of pool %s.", p.Name).
 			Because("the satellite does not have the credentials of remote '%s'", p.Backing).
-			Fix("Enter the master passphrase, which protects the credentials on the controller, and check 'remote list'. Attached volumes keep working.").Ref("StorPool", p.Name)
+			Fix("Enter the master passphrase, which protects the credentials on the controller, "+
+				"and check 'remote list'. Attached volumes keep working.").Ref("StorPool", p.Name)
 	}
 	r, err := h.Run(ctx, command(p, "list"))
 	if err != nil {
@@ -90,7 +103,8 @@ func listVolumes(ctx context.Context, h hostio.Host, p provider.Pool) ([]volume,
 	}
 	if r.ExitCode != 0 {
 		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "Cannot list the volumes of pool %s.", p.Name).
-			Because("%s", strings.TrimSpace(string(r.Stderr))).Fix("Check the endpoint, region and credentials of remote '%s'.", p.Backing).Ref("StorPool", p.Name)
+			Because("%s", strings.TrimSpace(string(r.Stderr))).
+			Fix("Check the endpoint, region and credentials of remote '%s'.", p.Backing).Ref("StorPool", p.Name)
 	}
 	var list []volume
 	if err := json.Unmarshal(r.Stdout, &list); err != nil {
@@ -103,8 +117,16 @@ func listVolumes(ctx context.Context, h hostio.Host, p provider.Pool) ([]volume,
 func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 	out := map[string]provider.Observed{}
 	for _, v := range list {
-		d := provider.Observed{Pool: p.Name, Name: v.Name, UUID: v.UUID, SizeKiB: v.GiB * gibKiB, AllocatedKiB: v.GiB * gibKiB, Path: v.Path, Open: v.Open,
-			Notes: map[string]string{noteID: v.ID}}
+		d := provider.Observed{
+			Pool:         p.Name,
+			Name:         v.Name,
+			UUID:         v.UUID,
+			SizeKiB:      v.GiB * gibKiB,
+			AllocatedKiB: v.GiB * gibKiB,
+			Path:         v.Path,
+			Open:         v.Open,
+			Notes:        map[string]string{noteID: v.ID},
+		}
 		if v.Elsewhere != "" {
 			d.Notes[noteElsewhere] = v.Elsewhere
 		}
@@ -131,8 +153,13 @@ func devices(p provider.Pool, list []volume) map[string]provider.Observed {
 // command returns a command line that receives the endpoint and credentials on standard input.
 func command(p provider.Pool, verb string, args ...string) hostio.Cmd {
 	// Marshaling plain data cannot fail.
-	input, _ := json.Marshal(map[string]string{"endpoint": p.Remote.Endpoint, "region": p.Remote.Region, "zone": p.Remote.Zone,
-		"access_key": p.Remote.AccessKey, "secret_key": p.Remote.SecretKey})
+	input, _ := json.Marshal(map[string]string{
+		"endpoint":   p.Remote.Endpoint,
+		"region":     p.Remote.Region,
+		"zone":       p.Remote.Zone,
+		"access_key": p.Remote.AccessKey,
+		"secret_key": p.Remote.SecretKey,
+	})
 	return hostio.Cmd{Argv: append([]string{satelliteBinary, "ebs", verb, "--pool", p.Name}, args...), Stdin: input}
 }
 

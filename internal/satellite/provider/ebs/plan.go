@@ -26,22 +26,30 @@ const (
 const changeTimeout = 5 * time.Minute
 
 // Plan creates, attaches or grows the volume.
-func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) Plan(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	if state.Err != nil {
 		return nil, state.Err
 	}
 	if gib(want.SizeKiB) > maxGiB {
 		return nil, apierror.New(v1.FailInvalidVolumeSize, "Volume %s is too large.", want.Name).
-			Because("it needs %d GiB, but EBS volumes are limited to %d GiB", gib(want.SizeKiB), maxGiB).Fix("Use several volumes.")
+			Because("it needs %d GiB, but EBS volumes are limited to %d GiB", gib(want.SizeKiB), maxGiB).
+			Fix("Use several volumes.")
 	}
 	if have == nil {
-		return []provider.Step{step(pool, want, provider.EffectCreate, "create and attach a volume of "+strconv.FormatInt(gib(want.SizeKiB), 10)+" GiB", "create", createArgs(pool, want)...)}, nil
+		return []provider.Step{
+			step(pool, want, provider.EffectCreate, "create and attach a volume of "+
+				strconv.FormatInt(gib(want.SizeKiB), 10)+" GiB", "create", createArgs(pool, want)...),
+		}, nil
 	}
 	if takeOver, err := want.ShouldTakeOver(have); takeOver || err != nil {
 		if err != nil {
 			return nil, err
 		}
-		return []provider.Step{step(pool, want, provider.EffectModify, "take over volume "+have.Notes[noteID]+" from LINSTOR", "mark")}, nil
+		return []provider.Step{
+			step(pool, want, provider.EffectModify, "take over volume "+have.Notes[noteID]+" from LINSTOR", "mark"),
+		}, nil
 	}
 	if err := checkOwnership(want, have); err != nil {
 		return nil, err
@@ -55,25 +63,29 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 	}
 	if have.SizeKiB < want.SizeKiB && have.Notes[noteBorrowed] == "" {
 		size := strconv.FormatInt(gib(want.SizeKiB), 10)
-		steps = append(steps, step(pool, want, provider.EffectModify, "grow volume "+have.Notes[noteID]+" to "+size+" GiB", "grow", "--gib", size))
+		steps = append(steps, step(pool, want, provider.EffectModify,
+			"grow volume "+have.Notes[noteID]+" to "+size+" GiB", "grow", "--gib", size))
 	}
 	return steps, nil
 }
 
 // PlanDelete detaches the volume and deletes it.
 func (Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
-	if have == nil || have.Notes[noteBorrowed] != "" && have.Path == "" {
+	if have == nil || (have.Notes[noteBorrowed] != "" && have.Path == "") {
 		return nil, nil
 	}
 	if err := cmp.Or(checkNotAttachedElsewhere(have), checkOwnership(want, have)); err != nil {
 		return nil, err
 	}
 	if have.Open {
-		return nil, apierror.New(v1.FailInUse, "Cannot delete volume %s.", have.Notes[noteID]).Because("%s is in use on the node", have.Path).
+		return nil, apierror.New(v1.FailInUse, "Cannot delete volume %s.", have.Notes[noteID]).
+			Because("%s is in use on the node", have.Path).
 			Fix("Run lsblk %s to find out what is using it, and stop that.", have.Path)
 	}
 	if have.Notes[noteBorrowed] != "" {
-		return []provider.Step{step(pool, want, provider.EffectDetach, "detach volume "+have.Notes[noteID], "detach")}, nil
+		return []provider.Step{
+			step(pool, want, provider.EffectDetach, "detach volume "+have.Notes[noteID], "detach"),
+		}, nil
 	}
 	remove := step(pool, want, provider.EffectDestroy, "delete volume "+have.Notes[noteID], "delete")
 	remove.Destructive = true
@@ -89,7 +101,8 @@ func step(pool provider.Pool, want provider.Volume, e provider.Effect, why, verb
 // checkNotAttachedElsewhere rejects a volume that is attached to another instance.
 func checkNotAttachedElsewhere(have *provider.Observed) error {
 	if at := have.Notes[noteElsewhere]; at != "" {
-		return apierror.New(v1.FailInUse, "Cannot use volume %s on this node.", have.Notes[noteID]).Because("it is attached to instance %s", at).
+		return apierror.New(v1.FailInUse, "Cannot use volume %s on this node.", have.Notes[noteID]).
+			Because("it is attached to instance %s", at).
 			Fix("If it is no longer needed there, detach it from that instance.")
 	}
 	return nil
@@ -104,7 +117,8 @@ func checkOwnership(want provider.Volume, have *provider.Observed) error {
 	if have.UUID != "" {
 		cause = fmt.Sprintf("its UUID tag is %s instead of %s", have.UUID, want.UUID)
 	}
-	return apierror.New(v1.FailUUIDVolume, "Volume %s is not the volume that Holdfast created as %s.", have.Notes[noteID], have.Name).
+	return apierror.New(v1.FailUUIDVolume, "Volume %s is not the volume that Holdfast created as %s.",
+		have.Notes[noteID], have.Name).
 		Because("%s", cause).Fix("Remove its LinstorID tag in EC2, or use another resource name.")
 }
 
@@ -113,6 +127,7 @@ func (Provider) Explain(_ hostio.Cmd, r hostio.Result) error {
 	if !strings.Contains(string(r.Stderr), "VolumeModificationRateExceeded") {
 		return nil
 	}
-	return apierror.New(v1.FailEBSCooldown, "The volume cannot grow yet.").Because("EBS allows only one modification of a volume every six hours").
+	return apierror.New(v1.FailEBSCooldown, "The volume cannot grow yet.").
+		Because("EBS allows only one modification of a volume every six hours").
 		Fix("Wait. The resize is retried automatically.")
 }

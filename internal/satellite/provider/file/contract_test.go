@@ -33,7 +33,8 @@ func harness(kind v1.ProviderKind) providertest.Harness {
 		Fill:    func(m *simhost.Machine, _ provider.Pool) { m.Fill(poolDir, 0) },
 		Linstor: func(p provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
 			img := imagePath(p.Backing, name)
-			return []hostio.Cmd{hostio.Command("truncate", fmt.Sprintf("--size=%d", sizeKiB<<10), img), hostio.Command("losetup", "--find", "--show", img)}
+			return []hostio.Cmd{hostio.Command("truncate", fmt.Sprintf("--size=%d", sizeKiB<<10), img),
+				hostio.Command("losetup", "--find", "--show", img)}
 		},
 		GuardsTakeOver: true,
 	}
@@ -68,7 +69,11 @@ var foreign = map[string]func(m *simhost.Machine, p provider.Pool, name string) 
 		if err := m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
 			return err
 		}
-		return m.PlantData(sidecarPath(p.Backing, name), sidecar{UUID: "other", Phase: phaseReady, SizeKiB: 1024}.file("").Data)
+		return m.PlantData(sidecarPath(p.Backing, name), sidecar{
+			UUID:    "other",
+			Phase:   phaseReady,
+			SizeKiB: 1024,
+		}.file("").Data)
 	},
 	"broken sidecar": func(m *simhost.Machine, p provider.Pool, name string) error {
 		if err := m.PlantFile(imagePath(p.Backing, name), 'f', 1<<20); err != nil {
@@ -98,12 +103,20 @@ func TestSnapshotContract(t *testing.T) {
 	for _, kind := range []v1.ProviderKind{v1.ProviderKindFile, v1.ProviderKindFileThin} {
 		t.Run(string(kind), func(t *testing.T) {
 			providertest.Snapshots(t, providertest.SnapshotHarness{
-				Harness: providertest.Harness{Kind: kind, Provider: New(), Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) {
-					m := simhost.NewMachine("n1")
-					m.MakeDir(poolDir)
-					m.MountFS(poolDir, simhost.FileSystem{Type: "xfs", CapacityBytes: providertest.PoolKiB << 10, Reflink: true})
-					return m, provider.Pool{Name: "p1", Kind: kind, Backing: poolDir}
-				}},
+				Harness: providertest.Harness{
+					Kind:     kind,
+					Provider: New(),
+					Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) {
+						m := simhost.NewMachine("n1")
+						m.MakeDir(poolDir)
+						m.MountFS(poolDir, simhost.FileSystem{
+							Type:          "xfs",
+							CapacityBytes: providertest.PoolKiB << 10,
+							Reflink:       true,
+						})
+						return m, provider.Pool{Name: "p1", Kind: kind, Backing: poolDir}
+					},
+				},
 				Data: func(m *simhost.Machine, p provider.Pool, name string) string {
 					return m.FileMark(imagePath(p.Backing, name), simhost.MarkData)
 				},
@@ -115,7 +128,13 @@ func TestSnapshotContract(t *testing.T) {
 
 // If the file system cannot share blocks, the pool reports that before a slow copy is started.
 func TestFullCopyWithoutReflinks(t *testing.T) {
-	for kind, canReflink := range map[string]bool{"ext4": false, "tmpfs": false, "xfs": true, "btrfs": true, "zfs": true} {
+	for kind, canReflink := range map[string]bool{
+		"ext4":  false,
+		"tmpfs": false,
+		"xfs":   true,
+		"btrfs": true,
+		"zfs":   true,
+	} {
 		m := simhost.NewMachine("n1")
 		m.MakeDir(poolDir)
 		m.MountFS(poolDir, simhost.FileSystem{Type: kind, CapacityBytes: 1 << 30})

@@ -33,8 +33,12 @@ func planDelete(v volume, im image) ([]provider.Step, error) {
 	var steps []provider.Step
 	for _, a := range im.Loops {
 		c := hostio.Command("losetup", "--detach", a.Device)
-		steps = append(steps, provider.Step{Cmd: &c, Why: "detach the image from its loop device", Effect: provider.EffectDetach,
-			Destructive: a.Deleted})
+		steps = append(steps, provider.Step{
+			Cmd:         &c,
+			Why:         "detach the image from its loop device",
+			Effect:      provider.EffectDetach,
+			Destructive: a.Deleted,
+		})
 	}
 	if len(steps) > 0 {
 		return steps, nil
@@ -44,7 +48,9 @@ func planDelete(v volume, im image) ([]provider.Step, error) {
 
 // PreviewDelete returns both rounds of PlanDelete. If have.Open is false, the device is assumed to be
 // released by then, regardless of its current users.
-func (Provider) PreviewDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) PreviewDelete(
+	pool provider.Pool, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil || have == nil {
 		return nil, err

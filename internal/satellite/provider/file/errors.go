@@ -15,19 +15,22 @@ func noBackingError(p provider.Pool) error {
 }
 
 func invalidBackingError(p provider.Pool) error {
-	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' cannot use the directory %q.", p.Name, p.Backing).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' cannot use the directory %q.",
+		p.Name, p.Backing).
 		Because("StorDriver/StorPoolName must be an absolute path without control characters").
 		Fix("Set StorDriver/StorPoolName to the absolute path of a directory.")
 }
 
 func systemDirectoryError(p provider.Pool) error {
-	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' cannot use the directory %q.", p.Name, p.Backing).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "Storage pool '%s' cannot use the directory %q.",
+		p.Name, p.Backing).
 		Because("the directory belongs to the operating system").
 		Fix("Set StorDriver/StorPoolName to another directory, such as /srv/pool.")
 }
 
 func missingDirectoryError(p provider.Pool, dir string) error {
-	return apierror.New(v1.FailStoragePoolConfigurationError, "The directory %s of storage pool '%s' is missing.", dir, p.Name).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "The directory %s of storage pool '%s' is missing.",
+		dir, p.Name).
 		Because("the path in StorDriver/StorPoolName is not a directory").
 		Fix("Mount the file system that belongs there, or create the directory (mkdir -p %s).", dir)
 }
@@ -37,13 +40,17 @@ func notMountedError(p provider.Pool, dir, found string) error {
 		found = "/"
 	}
 	expected := p.Props[provider.KeyIdentity]
-	return apierror.New(v1.FailStoragePoolConfigurationError, "The file system of storage pool '%s' is not mounted.", p.Name).
-		Because("%s is on the file system at %s instead of the file system that should be mounted at %s", dir, found, expected).
-		Fix("Mount it (mount %s). To use the current file system for the pool instead, delete the pool's property '%s'.", expected, provider.KeyIdentity)
+	return apierror.New(v1.FailStoragePoolConfigurationError, "The file system of storage pool '%s' is not mounted.",
+		p.Name).
+		Because("%s is on the file system at %s instead of the file system that should be mounted at %s",
+			dir, found, expected).
+		Fix("Mount it (mount %s). To use the current file system for the pool instead, "+
+			"delete the pool's property '%s'.", expected, provider.KeyIdentity)
 }
 
 func unreadableDirectoryError(p provider.Pool, dir, cause string) error {
-	return apierror.New(v1.FailStoragePoolConfigurationError, "Cannot read the directory %s of storage pool '%s'.", dir, p.Name).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "Cannot read the directory %s of storage pool '%s'.",
+		dir, p.Name).
 		Because("%s", cause).Fix("Fix the cause on the node. Nothing in the pool is changed until then.")
 }
 
@@ -82,9 +89,13 @@ func missingImageError(img string) error {
 }
 
 func imageReplacedError(img, device string) error {
-	return apierror.New(v1.FailNotFoundVolume, "The image %s was removed or replaced while %s was attached to it.", img, device).
-		Because("something other than Holdfast changed the file; the data is now accessible only through the loop device").
-		Fix("If the data is needed, copy it (for example with dd if=%[1]s). Then stop the users of the device and detach it (losetup --detach %[1]s). Finally, put the copy in place of the image, or delete the resource on this node.", device)
+	return apierror.New(v1.FailNotFoundVolume, "The image %s was removed or replaced while %s was attached to it.",
+		img, device).
+		Because("something other than Holdfast changed the file; "+
+			"the data is now accessible only through the loop device").
+		Fix("If the data is needed, copy it (for example with dd if=%[1]s). "+
+			"Then stop the users of the device and detach it (losetup --detach %[1]s). Finally, "+
+			"put the copy in place of the image, or delete the resource on this node.", device)
 }
 
 func truncatedImageError(img string, im image) error {
@@ -96,7 +107,8 @@ func truncatedImageError(img string, im image) error {
 func orphanLoopError(img, device string) error {
 	return apierror.New(v1.FailInUse, "%s is still attached to the deleted file %s.", device, img).
 		Because("the file and its sidecar were removed while the loop device was attached").
-		Fix("Copy any needed data from %[1]s, stop its users and detach it (losetup --detach %[1]s). The volume is then created automatically.", device)
+		Fix("Copy any needed data from %[1]s, stop its users and detach it (losetup --detach %[1]s). "+
+			"The volume is then created automatically.", device)
 }
 
 func unexpectedLoopError(img, device, cause string) error {
@@ -110,9 +122,11 @@ func multipleLoopsError(img string, loops []attachment) error {
 	for i, a := range loops {
 		names[i] = a.Device
 	}
-	return apierror.New(v1.FailInUse, "The image %s is attached to more than one loop device: %s.", img, strings.Join(names, ", ")).
+	return apierror.New(v1.FailInUse, "The image %s is attached to more than one loop device: %s.",
+		img, strings.Join(names, ", ")).
 		Because("using two loop devices on the same image corrupts its data").
-		Fix("Find out which device is in use (losetup --associated, lsblk) and detach the others with losetup --detach.")
+		Fix("Find out which device is in use (losetup --associated, " +
+			"lsblk) and detach the others with losetup --detach.")
 }
 
 func inUseError(img, device string) error {
@@ -122,7 +136,8 @@ func inUseError(img, device string) error {
 }
 
 func poolFullError(p provider.Pool, want provider.Volume, needKiB, freeKiB int64) error {
-	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' does not have enough free space for volume '%s'.", p.Name, want.Name).
+	return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' does not have enough free space for volume '%s'.",
+		p.Name, want.Name).
 		Because("the volume needs another %d KiB, but only %d KiB are free", needKiB, freeKiB).
 		Fix("Free or add space in %s, or place the volume in another pool.", p.Backing)
 }

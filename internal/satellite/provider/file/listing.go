@@ -50,7 +50,10 @@ func list(ctx context.Context, h hostio.Host, dirs []string) (listing, error) {
 	}
 	// find exits with 1 if some path caused an error. The remaining output is still valid.
 	if res.ExitCode > 1 {
-		return listing{}, fmt.Errorf("cannot list pool directories: %w", &hostio.ExitError{Cmd: listCommand(dirs), Result: res})
+		return listing{}, fmt.Errorf("cannot list pool directories: %w", &hostio.ExitError{
+			Cmd:    listCommand(dirs),
+			Result: res,
+		})
 	}
 	l, err := parseListing(res.Stdout)
 	if err != nil {

@@ -44,7 +44,8 @@ func TestNothingIsCreatedBeneathMountPoint(t *testing.T) {
 	want := provider.Volume{UUID: testUUID, Name: "r_00000", SizeKiB: 1024}
 	steps, err := New().Plan(n.pool, scanWith(root), want, nil)
 	f, ok := apierror.As(err)
-	explained := ok && strings.Contains(f.Message, "not mounted") && strings.Contains(f.Correction, provider.KeyIdentity)
+	explained := ok && strings.Contains(f.Message, "not mounted") &&
+		strings.Contains(f.Correction, provider.KeyIdentity)
 	if !explained || len(steps) > 0 {
 		t.Errorf("%v, %v", steps, err)
 	}
@@ -69,7 +70,8 @@ func TestUnmountAfterScanStopsCreation(t *testing.T) {
 			continue
 		}
 		err := provider.Execute(t.Context(), mountInfoHost{n.m, root}, st)
-		if _, created := n.m.File(st.Write.Path); created || err == nil || !strings.Contains(err.Error(), "not mounted") {
+		if _, created := n.m.File(st.Write.Path); created || err == nil ||
+			!strings.Contains(err.Error(), "not mounted") {
 			t.Errorf("%s: created %t, error %v", st, created, err)
 		}
 	}
@@ -77,7 +79,12 @@ func TestUnmountAfterScanStopsCreation(t *testing.T) {
 
 func TestMountOf(t *testing.T) {
 	mounts := []string{"/", "/srv", "/srv/pool", "/srv/po"}
-	for dir, want := range map[string]string{"/srv/pool": "/srv/pool", "/srv/pool/a": "/srv/pool", "/srv/pools": "/srv", "/data": ""} {
+	for dir, want := range map[string]string{
+		"/srv/pool":   "/srv/pool",
+		"/srv/pool/a": "/srv/pool",
+		"/srv/pools":  "/srv",
+		"/data":       "",
+	} {
 		if got := mountOf(dir, mounts); got != want {
 			t.Errorf("%s: %q", dir, got)
 		}

@@ -50,8 +50,21 @@ func TestParseLoops(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []loopDevice{
-		{Name: "/dev/loop1", BackFile: "/srv/pool/a.img (deleted)", BackIno: 9995527, BackDev: devNumber(unix.Mkdev(254, 0)), ReadOnly: true},
-		{Name: "/dev/loop2", BackFile: "/srv/pool/b.img", BackIno: 9995528, BackDev: devNumber(unix.Mkdev(259, 300)), Offset: 512, AutoClear: true},
+		{
+			Name:     "/dev/loop1",
+			BackFile: "/srv/pool/a.img (deleted)",
+			BackIno:  9995527,
+			BackDev:  devNumber(unix.Mkdev(254, 0)),
+			ReadOnly: true,
+		},
+		{
+			Name:      "/dev/loop2",
+			BackFile:  "/srv/pool/b.img",
+			BackIno:   9995528,
+			BackDev:   devNumber(unix.Mkdev(259, 300)),
+			Offset:    512,
+			AutoClear: true,
+		},
 		{Name: "/dev/loop3"},
 	}
 	if d := cmp.Diff(want, got); d != "" {
@@ -62,7 +75,8 @@ func TestParseLoops(t *testing.T) {
 			t.Errorf("%q: %v, %v", none, got, err)
 		}
 	}
-	for _, bad := range []string{"{", `{"loopdevices":[7]}`, `{"loopdevices":[{"name":7}]}`, `{"loopdevices":[{"back-file":7}]}`} {
+	for _, bad := range []string{"{", `{"loopdevices":[7]}`, `{"loopdevices":[{"name":7}]}`,
+		`{"loopdevices":[{"back-file":7}]}`} {
 		if _, err := parseLoops([]byte(bad)); err == nil {
 			t.Errorf("%q was accepted, want an error", bad)
 		}
@@ -96,18 +110,30 @@ func TestParseListing(t *testing.T) {
 }
 
 func TestErrorsByDirectory(t *testing.T) {
-	stderr := "find: '/a/b': No such file or directory\nfind: '/c/x.img': Input/output error\nfind: '/c/y.img': Input/output error\nfind: odd\n"
+	stderr := "find: '/a/b': No such file or directory\nfind: '/c/x.img': Input/output error\nfind: '/c/y.img': " +
+		"Input/output error\nfind: odd\n"
 	got := errorsByDirectory(stderr, []string{"/a", "/a/b", "/c", "/d"})
-	want := map[string]string{"/a/b": "find: '/a/b': No such file or directory", "/c": "find: '/c/x.img': Input/output error"}
+	want := map[string]string{
+		"/a/b": "find: '/a/b': No such file or directory",
+		"/c":   "find: '/c/x.img': Input/output error",
+	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
 }
 
 func TestParseSpace(t *testing.T) {
-	got := parseSpace("Type 1K-blocks    Avail File\next4 264212084 82637468 /srv/a b \nxfs         5       -1 /srv/c\n")
+	got := parseSpace("Type 1K-blocks    Avail File\next4 264212084 82637468 /srv/a b \n" +
+		"xfs         5       -1 /srv/c\n")
 	space := func(total, free int64) provider.Space {
-		return provider.Space{TotalKiB: total, FreeKiB: free, DataPercent: -1, MetaPercent: -1, GranularityKiB: 4, MinIOSizeBytes: 512}
+		return provider.Space{
+			TotalKiB:       total,
+			FreeKiB:        free,
+			DataPercent:    -1,
+			MetaPercent:    -1,
+			GranularityKiB: 4,
+			MinIOSizeBytes: 512,
+		}
 	}
 	want := map[string]fileSystem{"/srv/a b ": {"ext4", space(264212084, 82637468)}, "/srv/c": {"xfs", space(5, 0)}}
 	if d := cmp.Diff(want, got, cmp.AllowUnexported(fileSystem{})); d != "" {
@@ -121,14 +147,18 @@ func TestParseSpace(t *testing.T) {
 }
 
 func TestSidecar(t *testing.T) {
-	for _, s := range []sidecar{{UUID: "u", Phase: phaseReserved}, {UUID: "u", Phase: phaseAllocating}, {UUID: "u", Phase: phaseReady, SizeKiB: 4}} {
+	for _, s := range []sidecar{{
+		UUID:  "u",
+		Phase: phaseReserved,
+	}, {UUID: "u", Phase: phaseAllocating}, {UUID: "u", Phase: phaseReady, SizeKiB: 4}} {
 		got, err := parseSidecar(s.file("/p").Data)
 		if err != nil || got != s {
 			t.Errorf("round trip of %+v = %+v, %v", s, got, err)
 		}
 	}
 	for _, bad := range []string{"", "{", "[]", `{"phase":"reserved"}`, `{"uuid":"u"}`, `{"uuid":"u","phase":"new"}`,
-		`{"uuid":"u","phase":"ready"}`, `{"uuid":"u","phase":"ready","size_kib":-4}`, `{"uuid":"u","phase":"reserved","size_kib":4}`} {
+		`{"uuid":"u","phase":"ready"}`, `{"uuid":"u","phase":"ready","size_kib":-4}`,
+		`{"uuid":"u","phase":"reserved","size_kib":4}`} {
 		if got, err := parseSidecar([]byte(bad)); err == nil {
 			t.Errorf("%q = %+v, want an error", bad, got)
 		}

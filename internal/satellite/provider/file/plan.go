@@ -37,7 +37,9 @@ import (
 // which is harmless. For "losetup --detach", the kernel limits the same race to devices that are not in use.
 
 // Plan implements provider.Provider.
-func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) Plan(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	v, err := newVolume(pool, want)
 	if err != nil {
 		return nil, err
@@ -92,8 +94,14 @@ func newVolume(pool provider.Pool, want provider.Volume) (volume, error) {
 	case want.SizeKiB < 0:
 		return volume{}, invalidVolumeError(want, fmt.Sprintf("its size is %d KiB", want.SizeKiB))
 	}
-	return volume{Volume: want, pool: pool, sizeKiB: max(roundUpKiB(want.SizeKiB), granularityKiB),
-		img: imagePath(dir, want.Name), sidecarFile: sidecarPath(dir, want.Name), partial: partialPath(dir, want.Name)}, nil
+	return volume{
+		Volume:      want,
+		pool:        pool,
+		sizeKiB:     max(roundUpKiB(want.SizeKiB), granularityKiB),
+		img:         imagePath(dir, want.Name),
+		sidecarFile: sidecarPath(dir, want.Name),
+		partial:     partialPath(dir, want.Name),
+	}, nil
 }
 
 // checkOwnership returns the observed image if it belongs to this volume, and an error otherwise.
@@ -162,7 +170,8 @@ func (v volume) reconcileReady(state provider.PoolState, im image) ([]provider.S
 	case len(im.Loops) > 1:
 		return nil, multipleLoopsError(v.img, im.Loops)
 	case len(im.Loops) == 1 && im.Loops[0].Restricted:
-		return nil, unexpectedLoopError(v.img, im.Loops[0].Device, "the loop device covers only part of the image or is read-only")
+		return nil, unexpectedLoopError(v.img, im.Loops[0].Device,
+			"the loop device covers only part of the image or is read-only")
 	}
 	var steps []provider.Step
 	if v.sizeKiB > im.SizeKiB {

@@ -25,8 +25,10 @@ var (
 )
 
 func healthy(freeKiB int64) provider.PoolState {
-	return provider.PoolState{Space: provider.Space{TotalKiB: 1 << 30, FreeKiB: freeKiB, GranularityKiB: granularityKiB},
-		Notes: map[string]string{noteFileSystem: "ext4"}}
+	return provider.PoolState{
+		Space: provider.Space{TotalKiB: 1 << 30, FreeKiB: freeKiB, GranularityKiB: granularityKiB},
+		Notes: map[string]string{noteFileSystem: "ext4"},
+	}
 }
 
 func observedImage(uuid string, im image) *provider.Observed {
@@ -57,49 +59,238 @@ var planCases = []struct {
 	{name: "new", sizeKiB: 1022, freeKiB: 1 << 20},
 	{name: "new on tmpfs, without direct I/O", sizeKiB: 1024, freeKiB: 1 << 20, fs: "tmpfs"},
 	{name: "new in a pool that is too small", sizeKiB: 2048, freeKiB: 3070},
-	{name: "interrupted after the name was reserved", have: observedImage(testUUID, image{Phase: phaseReserved}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "interrupted after the image was created", have: observedImage(testUUID, image{Kind: "f", Phase: phaseReserved}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "interrupted before the image reached its size", have: observedImage(testUUID, image{Kind: "f", Phase: phaseAllocating}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "interrupted before the size was recorded", have: observedImage(testUUID, image{Kind: "f", Bytes: 1 << 20, Phase: phaseAllocating}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "unfinished image has vanished", have: observedImage(testUUID, image{Phase: phaseAllocating}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "unfinished, pool full now", have: observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseAllocating}), sizeKiB: 1024, freeKiB: 100},
-	{name: "reserved, pool full now", have: observedImage(testUUID, image{Phase: phaseReserved}), sizeKiB: 1024, freeKiB: 0},
-	{name: "unfinished and attached externally", have: observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseAllocating, Loops: attachedTo("/dev/loop3")}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "complete and attached", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)), sizeKiB: 1024, freeKiB: 0},
-	{name: "complete, larger than requested", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)), sizeKiB: 512, freeKiB: 0},
+	{
+		name:    "interrupted after the name was reserved",
+		have:    observedImage(testUUID, image{Phase: phaseReserved}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "interrupted after the image was created",
+		have:    observedImage(testUUID, image{Kind: "f", Phase: phaseReserved}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "interrupted before the image reached its size",
+		have:    observedImage(testUUID, image{Kind: "f", Phase: phaseAllocating}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "interrupted before the size was recorded",
+		have:    observedImage(testUUID, image{Kind: "f", Bytes: 1 << 20, Phase: phaseAllocating}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "unfinished image has vanished",
+		have:    observedImage(testUUID, image{Phase: phaseAllocating}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "unfinished, pool full now",
+		have:    observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseAllocating}),
+		sizeKiB: 1024,
+		freeKiB: 100,
+	},
+	{
+		name:    "reserved, pool full now",
+		have:    observedImage(testUUID, image{Phase: phaseReserved}),
+		sizeKiB: 1024,
+		freeKiB: 0,
+	},
+	{
+		name: "unfinished and attached externally",
+		have: observedImage(testUUID, image{
+			Kind:  "f",
+			Bytes: 4096,
+			Phase: phaseAllocating,
+			Loops: attachedTo("/dev/loop3"),
+		}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "complete and attached",
+		have:    observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)),
+		sizeKiB: 1024,
+		freeKiB: 0,
+	},
+	{
+		name:    "complete, larger than requested",
+		have:    observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)),
+		sizeKiB: 512,
+		freeKiB: 0,
+	},
 	{name: "not attached after a reboot", have: observedImage(testUUID, readyImage()), sizeKiB: 1024, freeKiB: 0},
-	{name: "detached while in use", have: observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", SizeKiB: 1024, AutoClear: true})), sizeKiB: 1024},
-	{name: "grow", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)), sizeKiB: 3000, freeKiB: 1 << 20},
+	{
+		name:    "detached while in use",
+		have:    observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", SizeKiB: 1024, AutoClear: true})),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "grow",
+		have:    observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)),
+		sizeKiB: 3000,
+		freeKiB: 1 << 20,
+	},
 	{name: "grow, not attached", have: observedImage(testUUID, readyImage()), sizeKiB: 2048, freeKiB: 1 << 20},
-	{name: "grow, image already grown", have: observedImage(testUUID, image{Kind: "f", Bytes: 2 << 20, Phase: phaseReady, SizeKiB: 1024, Loops: attachedTo("/dev/loop3")}), sizeKiB: 2048, freeKiB: 1 << 20},
-	{name: "grow, only the loop device is too small", have: observedImage(testUUID, image{Kind: "f", Bytes: 2 << 20, Phase: phaseReady, SizeKiB: 2048, Loops: attachedTo("/dev/loop3")}), sizeKiB: 2048},
-	{name: "grow in a pool that is too small", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)), sizeKiB: 8192, freeKiB: 4096},
-	{name: "odd size", have: observedImage(testUUID, image{Kind: "f", Bytes: 1<<20 + 100, Phase: phaseReady, SizeKiB: 1024, Loops: attachedTo("/dev/loop3")}), sizeKiB: 1024},
+	{
+		name: "grow, image already grown",
+		have: observedImage(testUUID, image{
+			Kind:    "f",
+			Bytes:   2 << 20,
+			Phase:   phaseReady,
+			SizeKiB: 1024,
+			Loops:   attachedTo("/dev/loop3"),
+		}),
+		sizeKiB: 2048,
+		freeKiB: 1 << 20,
+	},
+	{
+		name: "grow, only the loop device is too small",
+		have: observedImage(testUUID, image{
+			Kind:    "f",
+			Bytes:   2 << 20,
+			Phase:   phaseReady,
+			SizeKiB: 2048,
+			Loops:   attachedTo("/dev/loop3"),
+		}),
+		sizeKiB: 2048,
+	},
+	{
+		name:    "grow in a pool that is too small",
+		have:    observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)),
+		sizeKiB: 8192,
+		freeKiB: 4096,
+	},
+	{
+		name: "odd size",
+		have: observedImage(testUUID, image{
+			Kind:    "f",
+			Bytes:   1<<20 + 100,
+			Phase:   phaseReady,
+			SizeKiB: 1024,
+			Loops:   attachedTo("/dev/loop3"),
+		}),
+		sizeKiB: 1024,
+	},
 	{name: "no sidecar", have: observedImage("", image{Kind: "f", Bytes: 1 << 20}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "sidecar of another volume", have: observedImage("0195a7b0-0000-7000-8000-00000000000f", readyImage()), sizeKiB: 1024},
-	{name: "unreadable sidecar", have: observedImage("", image{Kind: "f", BadSidecar: "invalid sidecar: unexpected end of JSON input"}), sizeKiB: 1024},
-	{name: "directory in place of the image", have: observedImage(testUUID, image{Kind: "d", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}), sizeKiB: 1024},
-	{name: "foreign image under a reserved name", have: observedImage(testUUID, image{Kind: "f", Bytes: 1, Phase: phaseReserved}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "image removed externally", have: observedImage(testUUID, image{Phase: phaseReady, SizeKiB: 1024}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "image removed externally while attached", have: observedImage(testUUID, image{Phase: phaseReady, SizeKiB: 1024, Loops: []attachment{{Device: "/dev/loop3", Deleted: true}}}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "image replaced externally while attached", have: observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Deleted: true})), sizeKiB: 1024},
-	{name: "image truncated externally", have: observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}), sizeKiB: 1024, freeKiB: 1 << 20},
-	{name: "two loop devices", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3", "/dev/loop7")...)), sizeKiB: 1024},
-	{name: "read-only loop device", have: observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Restricted: true})), sizeKiB: 1024},
-	{name: "loop device on a deleted file", have: observedImage("", image{Loops: []attachment{{Device: "/dev/loop3", Deleted: true}}}), sizeKiB: 1024, freeKiB: 1 << 20},
+	{
+		name:    "sidecar of another volume",
+		have:    observedImage("0195a7b0-0000-7000-8000-00000000000f", readyImage()),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "unreadable sidecar",
+		have:    observedImage("", image{Kind: "f", BadSidecar: "invalid sidecar: unexpected end of JSON input"}),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "directory in place of the image",
+		have:    observedImage(testUUID, image{Kind: "d", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "foreign image under a reserved name",
+		have:    observedImage(testUUID, image{Kind: "f", Bytes: 1, Phase: phaseReserved}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "image removed externally",
+		have:    observedImage(testUUID, image{Phase: phaseReady, SizeKiB: 1024}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name: "image removed externally while attached",
+		have: observedImage(testUUID, image{
+			Phase:   phaseReady,
+			SizeKiB: 1024,
+			Loops:   []attachment{{Device: "/dev/loop3", Deleted: true}},
+		}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "image replaced externally while attached",
+		have:    observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Deleted: true})),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "image truncated externally",
+		have:    observedImage(testUUID, image{Kind: "f", Bytes: 4096, Phase: phaseReady, SizeKiB: 1024}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
+	{
+		name:    "two loop devices",
+		have:    observedImage(testUUID, readyImage(attachedTo("/dev/loop3", "/dev/loop7")...)),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "read-only loop device",
+		have:    observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Restricted: true})),
+		sizeKiB: 1024,
+	},
+	{
+		name:    "loop device on a deleted file",
+		have:    observedImage("", image{Loops: []attachment{{Device: "/dev/loop3", Deleted: true}}}),
+		sizeKiB: 1024,
+		freeKiB: 1 << 20,
+	},
 	{name: "delete", have: observedImage(testUUID, readyImage()), delete: true},
 	{name: "delete, attached", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3")...)), delete: true},
-	{name: "delete, attached twice", have: observedImage(testUUID, readyImage(attachedTo("/dev/loop3", "/dev/loop7")...)), delete: true},
-	{name: "delete, in use", have: observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Open: true})), delete: true},
-	{name: "delete, detached while in use", have: observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", AutoClear: true})), delete: true},
-	{name: "delete, image already removed", have: observedImage(testUUID, image{Phase: phaseReady, SizeKiB: 1024}), delete: true},
-	{name: "delete, image removed but still attached", have: observedImage(testUUID, image{Phase: phaseReady, SizeKiB: 1024, Loops: []attachment{{Device: "/dev/loop3", Deleted: true}}}), delete: true},
-	{name: "delete, image was replaced while attached", have: observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Deleted: true})), delete: true},
+	{
+		name:   "delete, attached twice",
+		have:   observedImage(testUUID, readyImage(attachedTo("/dev/loop3", "/dev/loop7")...)),
+		delete: true,
+	},
+	{
+		name:   "delete, in use",
+		have:   observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Open: true})),
+		delete: true,
+	},
+	{
+		name:   "delete, detached while in use",
+		have:   observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", AutoClear: true})),
+		delete: true,
+	},
+	{
+		name:   "delete, image already removed",
+		have:   observedImage(testUUID, image{Phase: phaseReady, SizeKiB: 1024}),
+		delete: true,
+	},
+	{
+		name: "delete, image removed but still attached",
+		have: observedImage(testUUID, image{
+			Phase:   phaseReady,
+			SizeKiB: 1024,
+			Loops:   []attachment{{Device: "/dev/loop3", Deleted: true}},
+		}),
+		delete: true,
+	},
+	{
+		name:   "delete, image was replaced while attached",
+		have:   observedImage(testUUID, readyImage(attachment{Device: "/dev/loop3", Deleted: true})),
+		delete: true,
+	},
 	{name: "delete, never finished", have: observedImage(testUUID, image{Phase: phaseReserved}), delete: true},
 	{name: "delete, already deleted", delete: true},
 	{name: "delete, no sidecar", have: observedImage("", image{Kind: "f", Bytes: 1 << 20}), delete: true},
-	{name: "delete, sidecar of another volume", have: observedImage("0195a7b0-0000-7000-8000-00000000000f", readyImage()), delete: true},
-	{name: "delete, foreign image under a reserved name", have: observedImage(testUUID, image{Kind: "f", Bytes: 1, Phase: phaseReserved}), delete: true},
+	{
+		name:   "delete, sidecar of another volume",
+		have:   observedImage("0195a7b0-0000-7000-8000-00000000000f", readyImage()),
+		delete: true,
+	},
+	{
+		name:   "delete, foreign image under a reserved name",
+		have:   observedImage(testUUID, image{Kind: "f", Bytes: 1, Phase: phaseReserved}),
+		delete: true,
+	},
 }
 
 func TestPlans(t *testing.T) {
@@ -173,20 +364,27 @@ func TestPlanRejectsInvalidVolumes(t *testing.T) {
 func TestPlanIsSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		im := image{
-			Kind: rapid.SampledFrom([]string{"", "f", "d", "l"}).Draw(t, "kind"), Bytes: rapid.Int64Range(0, 1<<22).Draw(t, "bytes"),
+			Kind:  rapid.SampledFrom([]string{"", "f", "d", "l"}).Draw(t, "kind"),
+			Bytes: rapid.Int64Range(0, 1<<22).Draw(t, "bytes"),
 			Phase: rapid.SampledFrom([]phase{"", phaseReserved, phaseAllocating, phaseReady}).Draw(t, "phase"),
 		}
 		if im.Phase == phaseReady {
 			im.SizeKiB = rapid.Int64Range(1, 4096).Draw(t, "noted")
 		}
 		for range rapid.IntRange(0, 2).Draw(t, "loops") {
-			im.Loops = append(im.Loops, attachment{Device: "/dev/loop3", SizeKiB: rapid.Int64Range(0, 4096).Draw(t, "loop size"),
-				Open: rapid.Bool().Draw(t, "open"), Restricted: rapid.Bool().Draw(t, "part"), Deleted: rapid.Bool().Draw(t, "deleted")})
+			im.Loops = append(im.Loops, attachment{
+				Device:     "/dev/loop3",
+				SizeKiB:    rapid.Int64Range(0, 4096).Draw(t, "loop size"),
+				Open:       rapid.Bool().Draw(t, "open"),
+				Restricted: rapid.Bool().Draw(t, "part"),
+				Deleted:    rapid.Bool().Draw(t, "deleted"),
+			})
 		}
 		uuid := rapid.SampledFrom([]string{"", testUUID, "other"}).Draw(t, "uuid")
 		pool := rapid.SampledFrom([]provider.Pool{thick, thin}).Draw(t, "pool")
 		want := provider.Volume{UUID: testUUID, Name: "rsc_00000", SizeKiB: rapid.Int64Range(0, 8192).Draw(t, "size")}
-		steps, err := New().Plan(pool, healthy(rapid.Int64Range(0, 1<<14).Draw(t, "free")), want, observedImage(uuid, im))
+		steps, err := New().Plan(pool, healthy(rapid.Int64Range(0, 1<<14).Draw(t, "free")), want,
+			observedImage(uuid, im))
 		deleteSteps, derr := New().PlanDelete(pool, want, observedImage(uuid, im))
 		rejected := len(steps)+len(deleteSteps) == 0 && err != nil && derr != nil
 		if uuid != testUUID && !rejected {
@@ -198,7 +396,7 @@ func TestPlanIsSafe(t *testing.T) {
 			}
 		}
 		for _, s := range deleteSteps {
-			if im.openLoop() != nil || s.Remove != "" && len(im.Loops) > 0 {
+			if im.openLoop() != nil || (s.Remove != "" && len(im.Loops) > 0) {
 				t.Fatalf("the plan removes something that is in use: %+v: %+v", im, s)
 			}
 		}
@@ -220,7 +418,10 @@ func TestExplain(t *testing.T) {
 			t.Errorf("%s: %v", c.stderr, err)
 		}
 	}
-	if err := New().Explain(hostio.Command("sync"), hostio.Result{Stderr: []byte("sync: what is this\n"), ExitCode: 1}); err != nil {
+	if err := New().Explain(hostio.Command("sync"), hostio.Result{
+		Stderr:   []byte("sync: what is this\n"),
+		ExitCode: 1,
+	}); err != nil {
 		t.Errorf("unknown output was explained as %v", err)
 	}
 }

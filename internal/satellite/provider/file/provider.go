@@ -21,7 +21,12 @@ const granularityKiB = 4
 
 // Kinds returns FILE and FILE_THIN.
 func (Provider) Kinds() []provider.Kind {
-	tools := []provider.Tool{{Name: "losetup", Argv: []string{"losetup", "--version"}, Version: regexp.MustCompile(`(\d+\.\d+(\.\d+)?)`), Package: "util-linux"}}
+	tools := []provider.Tool{{
+		Name:    "losetup",
+		Argv:    []string{"losetup", "--version"},
+		Version: regexp.MustCompile(`(\d+\.\d+(\.\d+)?)`),
+		Package: "util-linux",
+	}}
 	return []provider.Kind{{Kind: v1.ProviderKindFile, Tools: tools}, {Kind: v1.ProviderKindFileThin, Tools: tools}}
 }
 

@@ -97,7 +97,8 @@ func (p *realPool) snapshot() {
 		t.Fatal(err)
 	}
 	have := obs.Devices["p"][snap.Name]
-	if again, err := New().PlanSnapshot(p.pool, state, volume0(1024), from, snap, &have); err != nil || len(again) != 0 {
+	if again, err := New().PlanSnapshot(p.pool, state, volume0(1024), from, snap, &have); err != nil ||
+		len(again) != 0 {
 		t.Errorf("second plan = %v, %v", again, err)
 	}
 	// After a reboot the volume is attached again, and its content requires the sector size that it was

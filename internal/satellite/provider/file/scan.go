@@ -18,7 +18,10 @@ import (
 // Scan inspects all pools with three commands (find, df and losetup), regardless of the number of volumes.
 // Sidecars and the sizes of loop devices are read directly from files.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
-	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
+	obs := provider.Observation{
+		Pools:   map[string]provider.PoolState{},
+		Devices: map[string]map[string]provider.Observed{},
+	}
 	dirs := map[string]string{}
 	var all []string
 	for _, p := range pools {
@@ -209,8 +212,13 @@ func (s *scan) poolState(p provider.Pool, dir string) provider.PoolState {
 	_, exists := s.list.entries[dir]
 	problem := s.list.problems[dir]
 	fsys, measured := s.space[dir]
-	st := provider.PoolState{Space: fsys.space, Identity: mountOf(dir, s.mounts), FullCopyReason: noReflinkReason(fsys.kind), Notes: map[string]string{noteFileSystem: fsys.kind,
-		noteFree: strconv.FormatInt(fsys.space.FreeKiB, 10)}}
+	st := provider.PoolState{
+		Space:          fsys.space,
+		Identity:       mountOf(dir, s.mounts),
+		FullCopyReason: noReflinkReason(fsys.kind),
+		Notes: map[string]string{noteFileSystem: fsys.kind,
+			noteFree: strconv.FormatInt(fsys.space.FreeKiB, 10)},
+	}
 	if !isThin(p) {
 		st.Space.FreeKiB = maxVolumeKiB(fsys.space.FreeKiB)
 	}
@@ -240,8 +248,16 @@ func (s *scan) devices(pool, dir string) map[string]provider.Observed {
 		if f.Kind == "" && !hasSidecar && len(f.Loops) == 0 {
 			continue
 		}
-		o := provider.Observed{Pool: pool, Name: name, UUID: f.uuid, SizeKiB: f.Bytes / 1024,
-			AllocatedKiB: f.allocated / 1024, Private: &f.image, UUIDUnknown: f.BadSidecar != "", Remnant: f.isRemnant()}
+		o := provider.Observed{
+			Pool:         pool,
+			Name:         name,
+			UUID:         f.uuid,
+			SizeKiB:      f.Bytes / 1024,
+			AllocatedKiB: f.allocated / 1024,
+			Private:      &f.image,
+			UUIDUnknown:  f.BadSidecar != "",
+			Remnant:      f.isRemnant(),
+		}
 		if d := f.device(); d != nil {
 			o.Path, o.SizeKiB = d.Device, d.SizeKiB
 		}

@@ -86,16 +86,38 @@ func TestScanDetectsExternalChanges(t *testing.T) {
 		change           func(n *node, dev string)
 		plan, planDelete v1.Code // 0 means no error.
 	}{
-		"image deleted":                      {func(n *node, _ string) { n.m.PowerLoss(0); n.m.Restart(); n.m.Unlink(img) }, v1.FailNotFoundVolume, 0},
-		"image deleted while attached":       {func(n *node, _ string) { n.m.Unlink(img) }, v1.FailNotFoundVolume, 0},
-		"image deleted while in use":         {func(n *node, dev string) { n.m.Unlink(img); n.must(n.m.HoldAs(dev, "drbd1000")) }, v1.FailNotFoundVolume, v1.FailInUse},
-		"image replaced while attached":      {func(n *node, _ string) { n.m.Unlink(img); n.must(n.m.PlantFile(img, 'f', 1<<20)) }, v1.FailNotFoundVolume, v1.FailNotFoundVolume},
-		"image truncated":                    {func(n *node, _ string) { n.must(n.m.ResizeFile(img, 1000)) }, v1.FailInvalidVolumeSize, 0},
-		"second loop device":                 {func(n *node, _ string) { n.plantLoop(img, 0) }, v1.FailInUse, 0},
-		"loop device on a part of the image": {func(n *node, _ string) { n.m.PowerLoss(0); n.m.Restart(); n.plantLoop(img, 4096) }, v1.FailInUse, 0},
-		"mounted":                            {func(n *node, dev string) { n.must(n.m.Mount(dev, "/mnt")) }, 0, v1.FailInUse},
-		"hard link to the image":             {func(n *node, _ string) { n.must(n.m.HardLink(img, poolDir+"/backup")) }, 0, 0},
-		"sidecar deleted":                    {func(n *node, _ string) { n.m.Unlink(sidecarPath(poolDir, "r_00000")) }, v1.FailExistsVolume, v1.FailExistsVolume},
+		"image deleted": {func(n *node, _ string) {
+			n.m.PowerLoss(0)
+			n.m.Restart()
+			n.m.Unlink(img)
+		}, v1.FailNotFoundVolume, 0},
+		"image deleted while attached": {func(n *node, _ string) { n.m.Unlink(img) }, v1.FailNotFoundVolume, 0},
+		"image deleted while in use": {func(n *node, dev string) {
+			n.m.Unlink(img)
+			n.must(n.m.HoldAs(dev, "drbd1000"))
+		}, v1.FailNotFoundVolume, v1.FailInUse},
+		"image replaced while attached": {func(n *node, _ string) {
+			n.m.Unlink(img)
+			n.must(n.m.PlantFile(img, 'f', 1<<20))
+		}, v1.FailNotFoundVolume, v1.FailNotFoundVolume},
+		"image truncated": {func(n *node, _ string) {
+			n.must(n.m.ResizeFile(img, 1000))
+		}, v1.FailInvalidVolumeSize, 0},
+		"second loop device": {func(n *node, _ string) { n.plantLoop(img, 0) }, v1.FailInUse, 0},
+		"loop device on a part of the image": {func(n *node, _ string) {
+			n.m.PowerLoss(0)
+			n.m.Restart()
+			n.plantLoop(img, 4096)
+		}, v1.FailInUse, 0},
+		"mounted": {func(n *node, dev string) {
+			n.must(n.m.Mount(dev, "/mnt"))
+		}, 0, v1.FailInUse},
+		"hard link to the image": {func(n *node, _ string) {
+			n.must(n.m.HardLink(img, poolDir+"/backup"))
+		}, 0, 0},
+		"sidecar deleted": {func(n *node, _ string) {
+			n.m.Unlink(sidecarPath(poolDir, "r_00000"))
+		}, v1.FailExistsVolume, v1.FailExistsVolume},
 		"image and sidecar deleted while attached": {func(n *node, _ string) {
 			n.m.Unlink(sidecarPath(poolDir, "r_00000"))
 			n.m.Unlink(img)
@@ -143,7 +165,11 @@ func TestRemnant(t *testing.T) {
 		{"a foreign file under a reserved name", image{Kind: "f", Phase: phaseReserved, Bytes: 4096}, false},
 		{"a file without a sidecar", image{Kind: "f"}, false},
 		{"a sidecar that cannot be read", image{BadSidecar: "it is empty"}, false},
-		{"an attached image", image{Kind: "f", Phase: phaseAllocating, Loops: []attachment{{Device: "/dev/loop0"}}}, false},
+		{"an attached image", image{
+			Kind:  "f",
+			Phase: phaseAllocating,
+			Loops: []attachment{{Device: "/dev/loop0"}},
+		}, false},
 	} {
 		if got := tt.im.isRemnant(); got != tt.want {
 			t.Errorf("%s: remnant %v, want %v", tt.name, got, tt.want)
@@ -246,7 +272,8 @@ func TestScanCommandOrder(t *testing.T) {
 		got += c.String() + "\n"
 	}
 	want := "losetup --list --json --output NAME,BACK-FILE,BACK-INO,BACK-MAJ:MIN,OFFSET,SIZELIMIT,AUTOCLEAR,RO\n" +
-		"find -H /srv/pool -ignore_readdir_race -maxdepth 1 '(' -type d -o -name '*.img' -o -name '.*.img.holdfast' ')' -printf '" + listFormat + "'\n" +
+		"find -H /srv/pool -ignore_readdir_race -maxdepth 1 '(' -type d -o -name '*.img' -o -name '.*.img.holdfast' " +
+		"')' -printf '" + listFormat + "'\n" +
 		"df --block-size=1K --output=fstype,size,avail,file /srv/pool\n"
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)

@@ -18,7 +18,9 @@ func (Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provide
 
 // PlanReceive creates the image like that of a new volume, but marks it ready only after all data has been
 // written, so that an interrupted transfer is never mistaken for a snapshot.
-func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
+func (Provider) PlanReceive(
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed,
+) (provider.Access, error) {
 	v, err := newVolume(pool, snap)
 	if err != nil {
 		return provider.Access{}, err
@@ -58,7 +60,10 @@ func (Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap p
 
 // PlanReceiveIncremental creates the image as a copy of an earlier snapshot's image, sharing its blocks.
 // After an interruption, the copy is repeated.
-func (p Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+func (p Provider) PlanReceiveIncremental(
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume,
+	haveBase *provider.Observed,
+) (provider.Access, error) {
 	dst, err := newVolume(pool, snap)
 	if err != nil {
 		return provider.Access{}, err
@@ -69,7 +74,7 @@ func (p Provider) PlanReceiveIncremental(pool provider.Pool, state provider.Pool
 	}
 	im := image{Phase: phaseReserved}
 	if have != nil {
-		if im, err = dst.checkOwnership(have); err != nil || im.Phase == phaseReady && im.Kind != "" {
+		if im, err = dst.checkOwnership(have); err != nil || (im.Phase == phaseReady && im.Kind != "") {
 			return provider.Access{}, err
 		}
 	}

@@ -20,7 +20,10 @@ func (Provider) SnapshotName(volume, snapshot string) string { return volume + "
 // through the same phases as a new volume, so an interrupted copy is repeated and never mistaken for a
 // complete one. The kernel blocks writes to the image during the copy; data that processes still buffer is
 // not in the snapshot.
-func (Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) PlanSnapshot(
+	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed,
+	snap provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	src, err := newVolume(pool, source)
 	if err != nil {
 		return nil, err
@@ -56,7 +59,10 @@ func (Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sourc
 
 // PlanRestore returns the steps that copy a snapshot's image to a new volume, sharing its blocks, or no steps
 // if that volume is complete. The phases are the same as for a snapshot.
-func (Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume, haveSnap *provider.Observed) ([]provider.Step, error) {
+func (Provider) PlanRestore(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume,
+	haveSnap *provider.Observed,
+) ([]provider.Step, error) {
 	dst, err := newVolume(pool, want)
 	if err != nil {
 		return nil, err
@@ -95,7 +101,8 @@ func (v volume) checkSnapshotIntact(im image) error {
 		return nil
 	}
 	return apierror.New(v1.FailNotFoundSnapshot, "The snapshot image %s has disappeared.", v.img).
-		Because("something other than Holdfast removed the file").Fix("Restore the file from a backup, or delete the snapshot on this node.")
+		Because("something other than Holdfast removed the file").
+		Fix("Restore the file from a backup, or delete the snapshot on this node.")
 }
 
 // checkSpaceForCopy rejects a full copy that would not fit in the pool, before it starts.
@@ -103,8 +110,10 @@ func checkSpaceForCopy(pool provider.Pool, state provider.PoolState, source *pro
 	if state.FullCopyReason == "" || source.AllocatedKiB <= state.Space.FreeKiB {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "There is not enough space for a copy of '%s' in storage pool '%s'.", source.Name, pool.Name).
-		Because("it needs %d MiB, but only %d MiB are free; %s", source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.FullCopyReason).
+	return apierror.New(v1.FailNotEnoughFreeSpace, "There is not enough space for a copy of '%s' in storage pool '%s'.",
+		source.Name, pool.Name).
+		Because("it needs %d MiB, but only %d MiB are free; %s",
+			source.AllocatedKiB>>10, state.Space.FreeKiB>>10, state.FullCopyReason).
 		Fix("Free or add space in the pool's directory.").Ref("StorPool", pool.Name)
 }
 
@@ -141,7 +150,9 @@ func (v volume) removePartial() provider.Step {
 
 // copySteps returns the steps that create an image as a copy of another image, resuming from its current
 // phase.
-func (v volume) copySteps(state provider.PoolState, img string, source *provider.Observed, from image, im image, isNew bool, noun string) []provider.Step {
+func (v volume) copySteps(
+	state provider.PoolState, img string, source *provider.Observed, from image, im image, isNew bool, noun string,
+) []provider.Step {
 	var steps []provider.Step
 	switch {
 	case isNew:
@@ -163,7 +174,9 @@ func (v volume) copySteps(state provider.PoolState, img string, source *provider
 }
 
 // PlanSnapshotDelete removes a snapshot in the same way as a volume.
-func (p Provider) PlanSnapshotDelete(pool provider.Pool, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (p Provider) PlanSnapshotDelete(
+	pool provider.Pool, snap provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	return p.PlanDelete(pool, snap, have)
 }
 
@@ -171,7 +184,8 @@ func (p Provider) PlanSnapshotDelete(pool provider.Pool, snap provider.Volume, h
 // type supports reflinks or if only a test can show that.
 func noReflinkReason(kind string) string {
 	switch kind {
-	case "ext2", "ext3", "ext4", "tmpfs", "f2fs", "jfs", "reiserfs", "vfat", "exfat", "ramfs", "squashfs", "minix", "hfs", "hfsplus", "udf", "ufs":
+	case "ext2", "ext3", "ext4", "tmpfs", "f2fs", "jfs", "reiserfs", "vfat", "exfat", "ramfs", "squashfs", "minix",
+		"hfs", "hfsplus", "udf", "ufs":
 		return "its directory is on " + kind + ", which cannot share blocks between files"
 	}
 	return ""

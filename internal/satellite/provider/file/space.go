@@ -25,7 +25,8 @@ func measure(ctx context.Context, h hostio.Host, dirs []string) (map[string]file
 	}
 	// df exits with 1 if a path is missing. The lines for the other paths are still valid.
 	if res.ExitCode > 1 {
-		return nil, fmt.Errorf("cannot determine the free space of pool directories: %w", &hostio.ExitError{Cmd: c, Result: res})
+		return nil, fmt.Errorf("cannot determine the free space of pool directories: %w",
+			&hostio.ExitError{Cmd: c, Result: res})
 	}
 	return parseSpace(string(res.Stdout)), nil
 }

@@ -45,7 +45,7 @@ func imageOf(o *provider.Observed) (image, error) {
 // isRemnant reports whether nothing that could hold data is left of a volume: there is only its sidecar, or
 // an image that was never ready.
 func (im image) isRemnant() bool {
-	unfinished := im.Phase == phaseAllocating || im.Phase == phaseReserved && im.Bytes == 0
+	unfinished := im.Phase == phaseAllocating || (im.Phase == phaseReserved && im.Bytes == 0)
 	hasNoData := im.Kind == "" || unfinished
 	return hasNoData && im.BadSidecar == "" && len(im.Loops) == 0
 }
@@ -54,7 +54,7 @@ func (im image) isRemnant() bool {
 func (im image) device() *attachment {
 	var found *attachment
 	for i, a := range im.Loops {
-		preferred := found == nil || a.Open && !found.Open
+		preferred := found == nil || (a.Open && !found.Open)
 		if !a.Restricted && !a.Deleted && preferred {
 			found = &im.Loops[i]
 		}

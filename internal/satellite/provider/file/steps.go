@@ -83,8 +83,12 @@ func (v volume) complete(state provider.PoolState, im image) []provider.Step {
 
 // writeSidecar returns the step that records the phase and size in the sidecar.
 func (v volume) writeSidecar(p phase, sizeKiB int64) provider.Step {
-	return provider.Step{Write: sidecar{UUID: v.UUID, Phase: p, SizeKiB: sizeKiB}.file(v.sidecarFile), Precondition: v.requireMounted(),
-		Why: fmt.Sprintf("mark the volume as %s", p), Effect: provider.EffectModify}
+	return provider.Step{
+		Write:        sidecar{UUID: v.UUID, Phase: p, SizeKiB: sizeKiB}.file(v.sidecarFile),
+		Precondition: v.requireMounted(),
+		Why:          fmt.Sprintf("mark the volume as %s", p),
+		Effect:       provider.EffectModify,
+	}
 }
 
 // allocate extends the image from its durable size fromKiB to the desired size, and records the new size.

@@ -38,7 +38,10 @@ func TestBlockSize(t *testing.T) {
 		{"mixed", map[string]string{b: "512\n", c: "4096\n"}, 4096},
 		{"unparsable", map[string]string{b: "512\n", c: "?"}, 0},
 	} {
-		obs, err := lvm.New().Scan(context.Background(), sysfs{Host: recordedHost(t), files: tc.files}, []provider.Pool{thick(), thin()})
+		obs, err := lvm.New().Scan(context.Background(), sysfs{
+			Host:  recordedHost(t),
+			files: tc.files,
+		}, []provider.Pool{thick(), thin()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +51,11 @@ func TestBlockSize(t *testing.T) {
 			}
 		}
 	}
-	if _, err := lvm.New().Scan(context.Background(), sysfs{Host: recordedHost(t), files: map[string]string{c: ""}, err: errors.New("input/output error")},
+	if _, err := lvm.New().Scan(context.Background(), sysfs{
+		Host:  recordedHost(t),
+		files: map[string]string{c: ""},
+		err:   errors.New("input/output error"),
+	},
 		[]provider.Pool{thick()}); err == nil {
 		t.Error("want an error for an unreadable block size")
 	}

@@ -55,7 +55,10 @@ func TestContractThick(t *testing.T) {
 		},
 		Fill: func(m *simhost.Machine, _ provider.Pool) { l[m].FillVG("lab") },
 		Linstor: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
-			return []hostio.Cmd{hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--size", fmt.Sprintf("%dk", sizeKiB), "--name", name, "lab")}
+			return []hostio.Cmd{
+				hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--size", fmt.Sprintf("%dk", sizeKiB),
+					"--name", name, "lab"),
+			}
 		},
 		GuardsTakeOver: true,
 	})
@@ -72,7 +75,10 @@ func TestContractThin(t *testing.T) {
 			"other identity":     l.plant("pool", "holdfast.uuid.aaaaaaaa-2222-4333-8444-555555555555"),
 		},
 		Linstor: func(_ provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
-			return []hostio.Cmd{hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--virtualsize", fmt.Sprintf("%dk", sizeKiB), "--thinpool", "pool", "--name", name, "lab")}
+			return []hostio.Cmd{
+				hostio.Command("lvcreate", "--config", drbdFilter, "--yes", "--virtualsize", fmt.Sprintf("%dk",
+					sizeKiB), "--thinpool", "pool", "--name", name, "lab"),
+			}
 		},
 		GuardsTakeOver: true,
 	})
@@ -166,7 +172,8 @@ func TestSnapshotContract(t *testing.T) {
 // A snapshot of a thick volume would need its own space and time, so the error recommends a thin pool
 // instead.
 func TestNoThickSnapshots(t *testing.T) {
-	steps, err := lvm.New().PlanSnapshot(thick(), provider.PoolState{}, vol("r_00000", uuidA, 1), nil, vol("r_00000_s1", uuidB, 1), nil)
+	steps, err := lvm.New().PlanSnapshot(thick(), provider.PoolState{}, vol("r_00000", uuidA, 1), nil,
+		vol("r_00000_s1", uuidB, 1), nil)
 	f, ok := apierror.As(err)
 	explained := ok && f.Code == v1.FailSnapshotsNotSupported && f.Correction != ""
 	if len(steps) > 0 || !explained {
@@ -179,17 +186,20 @@ func TestNoThickSnapshots(t *testing.T) {
 func TestSnapshotCommand(t *testing.T) {
 	obs := scan(t, recordedHost(t), thin())
 	pool := thin(lvm.KeySnapshotOptions, "--permission r")
-	steps, err := lvm.New().PlanSnapshot(pool, obs.Pools["slim"], vol("r0_00000", uuidA, 1), findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil)
+	steps, err := lvm.New().PlanSnapshot(pool, obs.Pools["slim"], vol("r0_00000", uuidA, 1),
+		findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil)
 	if err != nil || len(steps) != 1 {
 		t.Fatalf("%v, %v", steps, err)
 	}
-	want := "lvcreate --config 'devices { filter=[\"r|^/dev/drbd.*|\"] }' --yes --snapshot --setactivationskip y --addtag holdfast.uuid." + uuidB +
+	want := "lvcreate --config 'devices { filter=[\"r|^/dev/drbd.*|\"] }' --yes --snapshot --setactivationskip y " +
+		"--addtag holdfast.uuid." + uuidB +
 		" --name r0_00000_s1 --permission r lab/r0_00000"
 	if got := steps[0].Cmd.String(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	for _, bad := range []string{"-k n", "--setactivationskip n", "--name x", "'"} {
-		if _, err := lvm.New().PlanSnapshot(thin(lvm.KeySnapshotOptions, bad), obs.Pools["slim"], vol("r0_00000", uuidA, 1),
+		if _, err := lvm.New().PlanSnapshot(thin(lvm.KeySnapshotOptions, bad), obs.Pools["slim"],
+			vol("r0_00000", uuidA, 1),
 			findDevice(obs, "slim", "r0_00000"), vol("r0_00000_s1", uuidB, 1), nil); err == nil {
 			t.Errorf("options %q were accepted", bad)
 		}

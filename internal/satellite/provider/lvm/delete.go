@@ -14,7 +14,9 @@ import (
 //
 // lvremove is called with --yes rather than --force. --yes is needed if lvm.conf sets issue_discards, and the
 // selection prevents it from confirming the removal of a volume that has become a snapshot origin.
-func (*Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanDelete(
+	pool provider.Pool, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,9 @@ func (*Provider) Backing(kind v1.ProviderKind, name string) string {
 }
 
 // ScanDevicePool checks whether the volume group and its thin pool exist.
-func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, kind v1.ProviderKind, name string) (provider.DevicePoolState, error) {
+func (*Provider) ScanDevicePool(
+	ctx context.Context, h hostio.Host, kind v1.ProviderKind, name string,
+) (provider.DevicePoolState, error) {
 	var s provider.DevicePoolState
 	b := poolNames(kind, name)
 	if err := checkPoolName(kind, name); err != nil {
@@ -104,7 +106,8 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 	if have.Notes[noteThin] == "other" {
 		return nil, apierror.New(v1.FailExistsStoragePool, "cannot create thin pool %s", b.lv(b.thin)).
 			Because("a logical volume of that name exists and is not a thin pool").
-			Fix("If its data is not needed, remove it with lvremove %s. Otherwise, use another pool name.", b.lv(b.thin))
+			Fix("If its data is not needed, remove it with lvremove %s. Otherwise, use another pool name.",
+				b.lv(b.thin))
 	}
 	return append(steps, createThinPool(want, args.lv, b)), nil
 }

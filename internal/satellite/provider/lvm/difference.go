@@ -20,7 +20,9 @@ const sectorBytes = 512
 // Differences reads the thin pool's metadata, which records for each block whether two volumes share it.
 // While the tools run, the kernel holds a metadata snapshot for them. A pool can have only one metadata
 // snapshot, and a snapshot that another process reserved is left alone.
-func (*Provider) Differences(ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.Observed) (out []hostio.Extent, err error) {
+func (*Provider) Differences(
+	ctx context.Context, h hostio.Host, pool provider.Pool, snap, base *provider.Observed,
+) (out []hostio.Extent, err error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err
@@ -30,11 +32,14 @@ func (*Provider) Differences(ctx context.Context, h hostio.Host, pool provider.P
 		return nil, err
 	}
 	target := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thin) + "-tpool"
-	if _, err := hostio.RunChecked(ctx, h, hostio.Command("dmsetup", "message", target, "0", "reserve_metadata_snap")); err != nil {
-		return nil, fmt.Errorf("cannot reserve a metadata snapshot of thin pool %s; if no other process is using it, release it with 'dmsetup message %s 0 release_metadata_snap': %w", b.lv(b.thin), target, err)
+	if _, err := hostio.RunChecked(ctx, h,
+		hostio.Command("dmsetup", "message", target, "0", "reserve_metadata_snap")); err != nil {
+		return nil, fmt.Errorf("cannot reserve a metadata snapshot of thin pool %s; if no other process is using it, "+
+			"release it with 'dmsetup message %s 0 release_metadata_snap': %w", b.lv(b.thin), target, err)
 	}
 	defer func() {
-		_, releaseErr := hostio.RunChecked(context.WithoutCancel(ctx), h, hostio.Command("dmsetup", "message", target, "0", "release_metadata_snap"))
+		_, releaseErr := hostio.RunChecked(context.WithoutCancel(ctx), h,
+			hostio.Command("dmsetup", "message", target, "0", "release_metadata_snap"))
 		err = errors.Join(err, releaseErr)
 	}()
 	r, err := hostio.RunChecked(ctx, h, tool)
@@ -46,7 +51,9 @@ func (*Provider) Differences(ctx context.Context, h hostio.Host, pool provider.P
 
 // differenceCommand returns the command that lists the blocks of one snapshot, or that compares two
 // snapshots.
-func differenceCommand(ctx context.Context, h hostio.Host, b backing, snap, base *provider.Observed) (hostio.Cmd, error) {
+func differenceCommand(
+	ctx context.Context, h hostio.Host, b backing, snap, base *provider.Observed,
+) (hostio.Cmd, error) {
 	metadata := "/dev/mapper/" + mapperName(b.vg) + "-" + mapperName(b.thin) + "_tmeta"
 	id, err := thinID(ctx, h, b, snap)
 	if err != nil || base == nil {
@@ -58,7 +65,8 @@ func differenceCommand(ctx context.Context, h hostio.Host, b backing, snap, base
 
 // thinID returns the device ID of a volume in its thin pool.
 func thinID(ctx context.Context, h hostio.Host, b backing, v *provider.Observed) (string, error) {
-	r, err := hostio.RunChecked(ctx, h, command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
+	r, err := hostio.RunChecked(ctx, h,
+		command("lvs", "--noheadings", "-o", "thin_id", "--select", selectByUUID(v.UUID), b.lv(v.Name)))
 	if err != nil {
 		return "", err
 	}
@@ -110,7 +118,8 @@ func parseDifferences(text []byte) ([]hostio.Extent, error) {
 			return nil, fmt.Errorf("cannot parse thin pool metadata: unknown element %q", el.Name.Local)
 		}
 		if length <= 0 || begin < 0 || blockBytes <= 0 {
-			return nil, fmt.Errorf("cannot parse thin pool metadata: element %q has start block %d, length %d and block size %d", el.Name.Local, begin, length, blockBytes)
+			return nil, fmt.Errorf("cannot parse thin pool metadata: element %q has start block %d, "+
+				"length %d and block size %d", el.Name.Local, begin, length, blockBytes)
 		}
 		out = appendExtent(out, hostio.Extent{Offset: begin * blockBytes, Length: length * blockBytes})
 	}

@@ -37,7 +37,8 @@ func TestRealDifferences(t *testing.T) {
 	sh(t, "lvcreate", "--type", "thin-pool", "--chunksize", "64k", "-L", "200M", "-n", "the-pool", vg)
 	sh(t, "lvcreate", "-V", "100M", "--thinpool", "the-pool", "-n", "vol", vg)
 	write := func(at, blocks string) {
-		sh(t, "dd", "if=/dev/urandom", "of=/dev/"+vg+"/vol", "bs=64k", "seek="+at, "count="+blocks, "oflag=direct", "status=none")
+		sh(t, "dd", "if=/dev/urandom", "of=/dev/"+vg+"/vol", "bs=64k", "seek="+at, "count="+blocks, "oflag=direct",
+			"status=none")
 	}
 	take := func(name string) *provider.Observed {
 		id := uuid.NewString()
@@ -64,7 +65,8 @@ func TestRealDifferences(t *testing.T) {
 			t.Errorf("from %+v: %v\n%s", c.base, err, diff)
 		}
 	}
-	status := strings.Fields(sh(t, "dmsetup", "status", "/dev/mapper/"+strings.ReplaceAll(vg, "-", "--")+"-the--pool-tpool"))
+	status := strings.Fields(sh(t, "dmsetup", "status",
+		"/dev/mapper/"+strings.ReplaceAll(vg, "-", "--")+"-the--pool-tpool"))
 	if held := status[6]; held != "-" {
 		t.Errorf("the pool still holds a metadata snapshot at %s: %v", held, status)
 	}

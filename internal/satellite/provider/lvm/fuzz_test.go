@@ -14,9 +14,13 @@ import (
 // is ever changed.
 func FuzzReports(f *testing.F) {
 	f.Add(readTestdata(f, "vgs.json"), readTestdata(f, "lvs.json"), "r0_00000")
-	f.Add(`{"report":[{"vg":[{"vg_name":"lab"}]}]}`, `{"report":[{"lv":[{"vg_name":"lab","lv_name":"a","lv_attr":"V"}]}]}`, "a")
+	f.Add(`{"report":[{"vg":[{"vg_name":"lab"}]}]}`,
+		`{"report":[{"lv":[{"vg_name":"lab","lv_name":"a","lv_attr":"V"}]}]}`, "a")
 	f.Fuzz(func(t *testing.T, vgs, lvs, name string) {
-		h := &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}}}
+		h := &plantest.Host{
+			T:         t,
+			Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: lvs}},
+		}
 		p := lvm.New()
 		obs, err := p.Scan(context.Background(), h, []provider.Pool{thick(), thin()})
 		if err != nil {
@@ -59,7 +63,10 @@ func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 		key, bad := fields[int(field)%len(fields)], row("bad")
 		bad[key] = value
 		lvs, _ := json.Marshal(map[string]any{"report": []any{map[string]any{"lv": []any{bad, row("good")}}}})
-		h := &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: string(lvs)}}}
+		h := &plantest.Host{
+			T:         t,
+			Responses: []plantest.Response{{Tool: "vgs", Stdout: vgs}, {Tool: "lvs", Stdout: string(lvs)}},
+		}
 		obs, err := lvm.New().Scan(t.Context(), h, []provider.Pool{thick()})
 		devices := obs.Devices[thick().Name]
 		goodIntact := devices["good"].SizeKiB == 4 && devices["good"].Err == nil
@@ -70,7 +77,7 @@ func FuzzBadValueAffectsItsOwnVolume(f *testing.F) {
 		if key == "lv_size" && value == tooLarge && d.Err == nil {
 			t.Error("an unusable size is accepted")
 		}
-		if !listed || key != "lv_size" && d.Err != nil {
+		if !listed || (key != "lv_size" && d.Err != nil) {
 			t.Errorf("the volume is %+v, listed %v", d, listed)
 		}
 	})

@@ -46,7 +46,10 @@ var (
 
 // Kinds returns LVM and LVM_THIN.
 func (*Provider) Kinds() []provider.Kind {
-	return []provider.Kind{{Kind: v1.ProviderKindLvm, Tools: tools()}, {Kind: v1.ProviderKindLvmThin, Tools: append(tools(), thinCheck())}}
+	return []provider.Kind{{
+		Kind:  v1.ProviderKindLvm,
+		Tools: tools(),
+	}, {Kind: v1.ProviderKindLvmThin, Tools: append(tools(), thinCheck())}}
 }
 
 // backing identifies the storage behind a pool.

@@ -11,7 +11,9 @@ import (
 )
 
 // Plan creates the volume, or activates and grows it. It never shrinks a volume.
-func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) Plan(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err
@@ -49,7 +51,9 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 	return append(steps, grow), nil
 }
 
-func create(pool provider.Pool, b backing, state provider.PoolState, want provider.Volume, sizeKiB int64) ([]provider.Step, error) {
+func create(
+	pool provider.Pool, b backing, state provider.PoolState, want provider.Volume, sizeKiB int64,
+) ([]provider.Step, error) {
 	if state.Notes[noteInactive] != "" {
 		// Once the pool is active, the next scan can determine its free space.
 		return []provider.Step{step(provider.EffectAttach, "activate thin pool "+b.lv(b.thin),
@@ -67,7 +71,8 @@ func create(pool provider.Pool, b backing, state provider.PoolState, want provid
 		args = append(args, "--virtualsize", kib(sizeKiB), "--thinpool", b.thin)
 		args = append(append(args, opts.Args()...), b.vg)
 		return []provider.Step{step(provider.EffectCreate,
-			fmt.Sprintf("create thin volume %s of %d KiB in %s", want.Name, sizeKiB, b.lv(b.thin)), command("lvcreate", args...))}, nil
+			fmt.Sprintf("create thin volume %s of %d KiB in %s", want.Name, sizeKiB, b.lv(b.thin)),
+			command("lvcreate", args...))}, nil
 	}
 	if err := checkSpace(pool, b, state, want, sizeKiB); err != nil {
 		return nil, err
@@ -92,10 +97,13 @@ func create(pool provider.Pool, b backing, state provider.PoolState, want provid
 
 func activate(b backing, want provider.Volume) provider.Step {
 	return step(provider.EffectAttach, fmt.Sprintf("activate volume %s", b.lv(want.Name)),
-		command("lvchange", "-qq", "--activate", "y", "--ignoreactivationskip", "--select", selectByUUID(want.UUID), b.lv(want.Name)))
+		command("lvchange", "-qq", "--activate", "y", "--ignoreactivationskip", "--select", selectByUUID(want.UUID),
+			b.lv(want.Name)))
 }
 
-func extend(pool provider.Pool, b backing, state provider.PoolState, want provider.Volume, sizeKiB, moreKiB int64) (provider.Step, error) {
+func extend(
+	pool provider.Pool, b backing, state provider.PoolState, want provider.Volume, sizeKiB, moreKiB int64,
+) (provider.Step, error) {
 	if state.Err != nil {
 		return provider.Step{}, state.Err
 	}
@@ -117,7 +125,8 @@ func checkSpace(pool provider.Pool, b backing, state provider.PoolState, want pr
 	if needKiB <= state.Space.FreeKiB {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "storage pool %s does not have enough space for volume %s", pool.Name, want.Name).
+	return apierror.New(v1.FailNotEnoughFreeSpace, "storage pool %s does not have enough space for volume %s",
+		pool.Name, want.Name).
 		Because("volume group %s has %d KiB free, but %d KiB are needed", b.vg, state.Space.FreeKiB, needKiB).
 		Fix("Add a physical volume with vgextend, delete volumes from this pool, or use another pool.").
 		Ref("StorPool", pool.Name)
@@ -143,9 +152,11 @@ func checkOwnership(b backing, want provider.Volume, have *provider.Observed) er
 	if have.UUID != "" {
 		cause = fmt.Sprintf("its UUID tag is %s instead of %s", have.UUID, want.UUID)
 	}
-	return apierror.New(v1.FailUUIDVolume, "logical volume %s is not the volume that Holdfast created", b.lv(have.Name)).
+	return apierror.New(v1.FailUUIDVolume, "logical volume %s is not the volume that Holdfast created",
+		b.lv(have.Name)).
 		Because("%s", cause).
-		Fix("Rename it with lvrename, or use another resource name. Remove %s only if its data is not needed.", b.lv(have.Name))
+		Fix("Rename it with lvrename, or use another resource name. Remove %s only if its data is not needed.",
+			b.lv(have.Name))
 }
 
 // selectByUUID returns an LVM selection for the volume's ownership tag, so that LVM checks the tag again when

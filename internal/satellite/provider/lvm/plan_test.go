@@ -50,15 +50,37 @@ func TestPlan(t *testing.T) {
 		{name: "new thin volume with options", pool: thin(lvm.KeyCreateOptions, "--readahead 512"),
 			want: vol("db_00000", uuidA, 4096, lvm.KeyCreateOptions, "--errorwhenfull 'y'")},
 		{name: "new thick volume", pool: thick(), want: vol("db.meta_00000", uuidA, 10241)},
-		{name: "new thick volume with type", pool: thick(lvm.KeyCreateType, "raid1"), want: vol("db_00000", uuidA, 4096)},
-		{name: "wiping and type set in options", pool: thick(lvm.KeyCreateType, "raid1", lvm.KeyCreateOptions, "-Wn -Zn --type raid10 -i 2"),
-			want: vol("db_00000", uuidA, 4096)},
+		{
+			name: "new thick volume with type",
+			pool: thick(lvm.KeyCreateType, "raid1"),
+			want: vol("db_00000", uuidA, 4096),
+		},
+		{
+			name: "wiping and type set in options",
+			pool: thick(lvm.KeyCreateType, "raid1", lvm.KeyCreateOptions, "-Wn -Zn --type raid10 -i 2"),
+			want: vol("db_00000", uuidA, 4096),
+		},
 		{name: "exists", pool: thin(), want: vol("r0_00000", uuidA, 262144)},
 		{name: "larger than requested", pool: thin(), want: vol("r0_00000", uuidA, 1000)},
-		{name: "inactive", pool: thin(), want: vol("r0_00000", uuidA, 262144), change: []func(*provider.Observed){inactive}},
+		{
+			name:   "inactive",
+			pool:   thin(),
+			want:   vol("r0_00000", uuidA, 262144),
+			change: []func(*provider.Observed){inactive},
+		},
 		{name: "grow", pool: thin(), want: vol("r0_00000", uuidA, 262145)},
-		{name: "grow inactive thick", pool: thick(), want: vol("fat_00000", uuidB, 20000), change: []func(*provider.Observed){inactive}},
-		{name: "grow suspended", pool: thick(), want: vol("fat_00000", uuidB, 20000), change: []func(*provider.Observed){suspended}},
+		{
+			name:   "grow inactive thick",
+			pool:   thick(),
+			want:   vol("fat_00000", uuidB, 20000),
+			change: []func(*provider.Observed){inactive},
+		},
+		{
+			name:   "grow suspended",
+			pool:   thick(),
+			want:   vol("fat_00000", uuidB, 20000),
+			change: []func(*provider.Observed){suspended},
+		},
 		{name: "foreign without tag", pool: thin(), want: vol("luks0", uuidA, 4096)},
 		{name: "foreign UUID", pool: thin(), want: vol("r0_00000", uuidB, 999999)},
 		{name: "two tags", pool: thick(), want: vol("two_00000", uuidB, 4096)},
@@ -73,7 +95,11 @@ func TestPlan(t *testing.T) {
 		{name: "no size", pool: thin(), want: vol("db_00000", uuidA, 0)},
 		{name: "options that rename", pool: thin(lvm.KeyCreateOptions, "-n x"), want: vol("db_00000", uuidA, 4096)},
 		{name: "options that retag", pool: thin(lvm.KeyCreateOptions, "--addt=x"), want: vol("db_00000", uuidA, 4096)},
-		{name: "options with an unterminated quote", pool: thin(lvm.KeyCreateOptions, "-x 'y"), want: vol("db_00000", uuidA, 4096)},
+		{
+			name: "options with an unterminated quote",
+			pool: thin(lvm.KeyCreateOptions, "-x 'y"),
+			want: vol("db_00000", uuidA, 4096),
+		},
 		{name: "unknown type", pool: thick(lvm.KeyCreateType, "thin-pool"), want: vol("db_00000", uuidA, 4096)},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
@@ -94,17 +120,38 @@ func TestPlanDelete(t *testing.T) {
 	}{
 		{name: "already deleted", pool: thin(), want: vol("db_00000", uuidA, 0)},
 		{name: "active", pool: thin(), want: vol("r0_00000", uuidA, 0), change: []func(*provider.Observed){closed}},
-		{name: "inactive", pool: thick(), want: vol("fat_00000", uuidB, 0), change: []func(*provider.Observed){inactive}},
+		{
+			name:   "inactive",
+			pool:   thick(),
+			want:   vol("fat_00000", uuidB, 0),
+			change: []func(*provider.Observed){inactive},
+		},
 		{name: "open", pool: thin(), want: vol("r0_00000", uuidA, 0)},
-		{name: "suspended", pool: thick(), want: vol("fat_00000", uuidB, 0), change: []func(*provider.Observed){suspended}},
+		{
+			name:   "suspended",
+			pool:   thick(),
+			want:   vol("fat_00000", uuidB, 0),
+			change: []func(*provider.Observed){suspended},
+		},
 		{name: "origin of foreign snapshots", pool: thick(), want: vol("base_00000", uuidA, 0)},
-		{name: "foreign without tag", pool: thin(), want: vol("luks0", uuidA, 0), change: []func(*provider.Observed){closed}},
+		{
+			name:   "foreign without tag",
+			pool:   thin(),
+			want:   vol("luks0", uuidA, 0),
+			change: []func(*provider.Observed){closed},
+		},
 		{name: "foreign UUID", pool: thick(), want: vol("fat_00000", uuidA, 0)},
-		{name: "in another pool", pool: thick(), want: vol("r0_00000", uuidA, 0), change: []func(*provider.Observed){closed}},
+		{
+			name:   "in another pool",
+			pool:   thick(),
+			want:   vol("r0_00000", uuidA, 0),
+			change: []func(*provider.Observed){closed},
+		},
 		{name: "no UUID", pool: thin(), want: vol("luks0", "", 0), change: []func(*provider.Observed){closed}},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(lvm.New().PlanDelete(tc.pool, tc.want, findDevice(obs, tc.pool.Name, tc.want.Name, tc.change...))))
+		b.WriteString(plantest.Show(lvm.New().
+			PlanDelete(tc.pool, tc.want, findDevice(obs, tc.pool.Name, tc.want.Name, tc.change...))))
 	}
 	plantest.Golden(t, "delete", b.String())
 }
@@ -112,7 +159,8 @@ func TestPlanDelete(t *testing.T) {
 // A broken pool blocks only the operations that need it.
 func TestPlanInBrokenPool(t *testing.T) {
 	h := recordedHost(t)
-	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_missing_pv_count":"0"`, `"vg_missing_pv_count":"1"`)
+	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_missing_pv_count":"0"`,
+		`"vg_missing_pv_count":"1"`)
 	obs := scan(t, h, thin())
 	for _, tc := range []struct {
 		want  provider.Volume
@@ -134,7 +182,8 @@ func TestPlanInBrokenPool(t *testing.T) {
 // A different volume group with the same name is not accepted as the pool's group.
 func TestDifferentVolumeGroupWithSameName(t *testing.T) {
 	h := recordedHost(t)
-	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_name":"lab"`, `"vg_name":"lab", "vg_uuid":"new"`)
+	h.Responses[0].Stdout = strings.ReplaceAll(h.Responses[0].Stdout, `"vg_name":"lab"`,
+		`"vg_name":"lab", "vg_uuid":"new"`)
 	pool := thick(provider.KeyIdentity, "old")
 	obs := scan(t, h, pool)
 	steps, err := lvm.New().Plan(pool, obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)
@@ -145,9 +194,11 @@ func TestDifferentVolumeGroupWithSameName(t *testing.T) {
 }
 
 func TestPVSelection(t *testing.T) {
-	pvs := `{"report":[{"pv":[{"pv_name":"/dev/vdc","vg_name":"lab"},{"pv_name":"/dev/sdz","vg_name":"other"},{"pv_name":"[unknown]","vg_name":"lab"}]}]}`
+	pvs := `{"report":[{"pv":[{"pv_name":"/dev/vdc","vg_name":"lab"},{"pv_name":"/dev/sdz","vg_name":"other"},` +
+		`{"pv_name":"[unknown]","vg_name":"lab"}]}]}`
 	var b strings.Builder
-	for _, line := range []string{"--sort pv_name", "--select 'pv_size > 1g' -O -pv_free", "--select=pv_tags=x", "-o pv_all", "--config x", "--sort", "'"} {
+	for _, line := range []string{"--sort pv_name", "--select 'pv_size > 1g' -O -pv_free", "--select=pv_tags=x",
+		"-o pv_all", "--config x", "--sort", "'"} {
 		h := recordedHost(t)
 		h.Responses = append(h.Responses, plantest.Response{Tool: "pvs", Stdout: pvs})
 		obs := scan(t, h, thick(lvm.KeyPVSelection, line))
@@ -155,8 +206,10 @@ func TestPVSelection(t *testing.T) {
 		if len(h.Commands) == 3 {
 			fmt.Fprintf(&b, "ran: %s\n", h.Commands[2])
 		}
-		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"], vol("db_00000", uuidA, 4096), nil)))
-		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"], vol("fat_00000", uuidB, 20000), findDevice(obs, "fat", "fat_00000"))))
+		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"],
+			vol("db_00000", uuidA, 4096), nil)))
+		b.WriteString(plantest.Show(lvm.New().Plan(thick(lvm.KeyPVSelection, line), obs.Pools["fat"],
+			vol("fat_00000", uuidB, 20000), findDevice(obs, "fat", "fat_00000"))))
 	}
 	h := recordedHost(t)
 	h.Responses = append(h.Responses, plantest.Response{Tool: "pvs", Stdout: `{"report":[{"pv":[]}]}`})
@@ -169,7 +222,8 @@ func TestPVSelection(t *testing.T) {
 func TestExplain(t *testing.T) {
 	var b strings.Builder
 	for stderr := range strings.SplitSeq(readTestdata(t, "complaints.txt"), "\n--\n") {
-		steps, err := lvm.New().Plan(thin(), provider.PoolState{Space: provider.Space{GranularityKiB: 4096}}, vol("db_00000", uuidA, 1), nil)
+		steps, err := lvm.New().Plan(thin(), provider.PoolState{Space: provider.Space{GranularityKiB: 4096}},
+			vol("db_00000", uuidA, 1), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -223,28 +277,129 @@ func TestDevicePool(t *testing.T) {
 		have provider.DevicePoolState
 	}{
 		{name: "LVM", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib, 2*gib)}},
-		{name: "LVM_THIN on one disk", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)}},
-		{name: "LVM_THIN on three equal disks", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(1000*gib, 1001*gib, 1000*gib)}},
-		{name: "LVM_THIN on unequal disks", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(10000*gib, 20000*gib)}},
-		{name: "arguments", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib, gib), Args: provider.DevicePoolArgs{
-			PV: []string{"--dataalignment", "4m"}, VG: []string{"-s", "8m", "-Zy"}, LV: []string{"-i1", "--poolmetadatasize=64m", "-L", "500m"}}}},
-		{name: "existing LVM", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib)}, have: owned},
-		{name: "partially created LVM_THIN", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)}, have: owned},
-		{name: "existing LVM_THIN", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
-			have: provider.DevicePoolState{Exists: true, Owned: true, Notes: map[string]string{"thin": "pool"}}},
-		{name: "thin pool name taken by another volume", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
-			have: provider.DevicePoolState{Exists: true, Owned: true, Notes: map[string]string{"thin": "other"}}},
-		{name: "foreign group", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib)}, have: provider.DevicePoolState{Exists: true}},
+		{
+			name: "LVM_THIN on one disk",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
+		},
+		{
+			name: "LVM_THIN on three equal disks",
+			want: provider.DevicePool{
+				Kind:    v1.ProviderKindLvmThin,
+				Name:    "slim",
+				Devices: disks(1000*gib, 1001*gib, 1000*gib),
+			},
+		},
+		{
+			name: "LVM_THIN on unequal disks",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(10000*gib, 20000*gib)},
+		},
+		{
+			name: "arguments",
+			want: provider.DevicePool{
+				Kind:    v1.ProviderKindLvmThin,
+				Name:    "slim",
+				Devices: disks(gib, gib),
+				Args: provider.DevicePoolArgs{
+					PV: []string{"--dataalignment", "4m"},
+					VG: []string{"-s", "8m", "-Zy"},
+					LV: []string{"-i1", "--poolmetadatasize=64m", "-L", "500m"},
+				},
+			},
+		},
+		{
+			name: "existing LVM",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib)},
+			have: owned,
+		},
+		{
+			name: "partially created LVM_THIN",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
+			have: owned,
+		},
+		{
+			name: "existing LVM_THIN",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
+			have: provider.DevicePoolState{Exists: true, Owned: true, Notes: map[string]string{"thin": "pool"}},
+		},
+		{
+			name: "thin pool name taken by another volume",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Devices: disks(gib)},
+			have: provider.DevicePoolState{Exists: true, Owned: true, Notes: map[string]string{"thin": "other"}},
+		},
+		{
+			name: "foreign group",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Devices: disks(gib)},
+			have: provider.DevicePoolState{Exists: true},
+		},
 		{name: "bad name", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "a b", Devices: disks(gib)}},
-		{name: "reserved name", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "snapshots", Devices: disks(gib)}},
-		{name: "force", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{PV: []string{"-ff"}}}},
-		{name: "yes in combined flags", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{VG: []string{"-vy"}}}},
-		{name: "abbreviated force", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{VG: []string{"--forc"}}}},
-		{name: "config", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{VG: []string{"--config", "x"}}}},
-		{name: "additional device", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{VG: []string{"/dev/sda"}}}},
-		{name: "LV arguments for LVM", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{LV: []string{"-i2"}}}},
-		{name: "RAID type of a thin pool", want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "slim", Args: provider.DevicePoolArgs{LV: []string{"--type", "raid1"}}}},
-		{name: "zpool arguments", want: provider.DevicePool{Kind: v1.ProviderKindLvm, Name: "fat", Args: provider.DevicePoolArgs{Zpool: []string{"mirror"}}}},
+		{
+			name: "reserved name",
+			want: provider.DevicePool{Kind: v1.ProviderKindLvmThin, Name: "snapshots", Devices: disks(gib)},
+		},
+		{
+			name: "force",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{PV: []string{"-ff"}},
+			},
+		},
+		{
+			name: "yes in combined flags",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{VG: []string{"-vy"}},
+			},
+		},
+		{
+			name: "abbreviated force",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{VG: []string{"--forc"}},
+			},
+		},
+		{
+			name: "config",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{VG: []string{"--config", "x"}},
+			},
+		},
+		{
+			name: "additional device",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{VG: []string{"/dev/sda"}},
+			},
+		},
+		{
+			name: "LV arguments for LVM",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{LV: []string{"-i2"}},
+			},
+		},
+		{
+			name: "RAID type of a thin pool",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvmThin,
+				Name: "slim",
+				Args: provider.DevicePoolArgs{LV: []string{"--type", "raid1"}},
+			},
+		},
+		{
+			name: "zpool arguments",
+			want: provider.DevicePool{
+				Kind: v1.ProviderKindLvm,
+				Name: "fat",
+				Args: provider.DevicePoolArgs{Zpool: []string{"mirror"}},
+			},
+		},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
 		b.WriteString(plantest.Show(lvm.New().PlanDevicePool(tc.want, tc.have)))
@@ -261,16 +416,50 @@ func TestScanDevicePool(t *testing.T) {
 		want            provider.DevicePoolState
 		fails           bool
 	}{
-		{name: "none", pool: "x", vgs: `{"report":[{"vg":[]}]}`, exit: 5, stderr: `  Volume group "linstor_x" not found`},
-		{name: "unreadable", pool: "x", vgs: `{"report":[{"vg":[]}]}`, exit: 5, stderr: "  Can't get lock for linstor_x.", fails: true},
-		{name: "owned", pool: "pool", vgs: strings.ReplaceAll(readTestdata(t, "vgs.json"), `"lab"`, `"linstor_pool"`),
-			want: provider.DevicePoolState{Exists: true, Owned: true, Devices: []string{"/dev/vdc", "/dev/vdb"}, Notes: map[string]string{"thin": "pool"}}},
-		{name: "foreign", pool: "r0_00000", vgs: strings.ReplaceAll(readTestdata(t, "vgs.json"), `"lab"`, `"linstor_r0_00000"`),
-			want: provider.DevicePoolState{Exists: true, Devices: []string{"/dev/vdc", "/dev/vdb"}, Notes: map[string]string{"thin": "other"}}},
+		{
+			name:   "none",
+			pool:   "x",
+			vgs:    `{"report":[{"vg":[]}]}`,
+			exit:   5,
+			stderr: `  Volume group "linstor_x" not found`,
+		},
+		{
+			name:   "unreadable",
+			pool:   "x",
+			vgs:    `{"report":[{"vg":[]}]}`,
+			exit:   5,
+			stderr: "  Can't get lock for linstor_x.",
+			fails:  true,
+		},
+		{
+			name: "owned",
+			pool: "pool",
+			vgs:  strings.ReplaceAll(readTestdata(t, "vgs.json"), `"lab"`, `"linstor_pool"`),
+			want: provider.DevicePoolState{
+				Exists:  true,
+				Owned:   true,
+				Devices: []string{"/dev/vdc", "/dev/vdb"},
+				Notes:   map[string]string{"thin": "pool"},
+			},
+		},
+		{
+			name: "foreign",
+			pool: "r0_00000",
+			vgs:  strings.ReplaceAll(readTestdata(t, "vgs.json"), `"lab"`, `"linstor_r0_00000"`),
+			want: provider.DevicePoolState{
+				Exists:  true,
+				Devices: []string{"/dev/vdc", "/dev/vdb"},
+				Notes:   map[string]string{"thin": "other"},
+			},
+		},
 	} {
 		h := &plantest.Host{T: t, Responses: []plantest.Response{
 			{Tool: "vgs", Stdout: tc.vgs, Stderr: tc.stderr, Exit: tc.exit},
-			{Tool: "lvs", Stdout: strings.ReplaceAll(readTestdata(t, "lvs.json"), `"vg_name":"lab"`, `"vg_name":"linstor_`+tc.pool+`"`)},
+			{
+				Tool: "lvs",
+				Stdout: strings.ReplaceAll(readTestdata(t, "lvs.json"), `"vg_name":"lab"`,
+					`"vg_name":"linstor_`+tc.pool+`"`),
+			},
 		}}
 		got, err := p.ScanDevicePool(context.Background(), h, v1.ProviderKindLvmThin, tc.pool)
 		if d := cmp.Diff(tc.want, got); d != "" || (err != nil) != tc.fails {

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	vgFields = "vg_name,vg_uuid,vg_attr,vg_size,vg_free,vg_extent_size,vg_missing_pv_count,vg_tags,pv_name,pv_used,pv_missing"
+	vgFields = "vg_name,vg_uuid,vg_attr,vg_size,vg_free,vg_extent_size,vg_missing_pv_count,vg_tags,pv_name," +
+		"pv_used,pv_missing"
 	lvFields = "lv_name,vg_name,lv_size,lv_attr,segtype,pool_lv,origin,data_percent,metadata_percent," +
 		"lv_health_status,lv_check_needed,chunk_size,lv_active,lv_device_open,lv_path,lv_role,lv_tags"
 )
@@ -81,7 +82,8 @@ func (*Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool)
 // without volumes, because a missing volume would be recreated or considered deleted.
 func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, error) {
 	f := scanResult{vgs: map[string]volumeGroup{}, lvs: map[string]map[string]lvRow{}}
-	c := command("vgs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", vgFields}, names...)...)
+	c := command("vgs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", vgFields},
+		names...)...)
 	r, err := h.Run(ctx, c)
 	if err != nil {
 		return f, fmt.Errorf("cannot list volume groups: %w", err)
@@ -102,7 +104,9 @@ func readState(ctx context.Context, h hostio.Host, names []string) (scanResult, 
 	if len(known) == 0 {
 		return f, nil
 	}
-	r, err = hostio.RunChecked(ctx, h, command("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields}, known...)...))
+	r, err = hostio.RunChecked(ctx, h,
+		command("lvs", append([]string{"--reportformat", "json", "--units", "b", "--nosuffix", "-o", lvFields},
+			known...)...))
 	if err != nil {
 		return f, fmt.Errorf("cannot list logical volumes: %w", err)
 	}

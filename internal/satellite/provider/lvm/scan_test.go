@@ -109,7 +109,8 @@ func TestScanUnknown(t *testing.T) {
 	} {
 		h := recordedHost(t)
 		change(h)
-		if obs, err := lvm.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil || obs.Devices != nil {
+		if obs, err := lvm.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil ||
+			obs.Devices != nil {
 			t.Errorf("%s: error %v, devices %v", name, err, obs.Devices)
 		}
 	}
@@ -167,9 +168,11 @@ func TestBadBacking(t *testing.T) {
 // A healthy but inactive thin pool is activated before a volume is created in it.
 func TestInactiveThinPool(t *testing.T) {
 	h := recordedHost(t)
-	h.Responses[1].Stdout = strings.NewReplacer(`"data_percent":"11.20"`, `"data_percent":""`, `"metadata_percent":"12.40"`, `"metadata_percent":""`).Replace(h.Responses[1].Stdout)
+	h.Responses[1].Stdout = strings.NewReplacer(`"data_percent":"11.20"`, `"data_percent":""`,
+		`"metadata_percent":"12.40"`, `"metadata_percent":""`).Replace(h.Responses[1].Stdout)
 	state := scan(t, h, thin()).Pools["slim"]
-	plantest.Golden(t, "inactive-pool", plantest.Show(lvm.New().Plan(thin(), state, vol("new_00000", uuidA, 4096), nil)))
+	plantest.Golden(t, "inactive-pool",
+		plantest.Show(lvm.New().Plan(thin(), state, vol("new_00000", uuidA, 4096), nil)))
 }
 
 // TestReceiveIntoPoolThatDoesNotZero checks that the writer of a backup is given the pool's chunk size.
@@ -178,7 +181,11 @@ func TestReceiveIntoPoolThatDoesNotZero(t *testing.T) {
 		h := recordedHost(t)
 		h.Responses[1].Stdout = strings.ReplaceAll(h.Responses[1].Stdout, "twi-aotz--", attr)
 		state := scan(t, h, thin()).Pools[thin().Name]
-		access, err := lvm.New().PlanReceive(thin(), state, provider.Volume{UUID: "11111111-2222-4333-8444-555555555555", Name: "db_00000_back", SizeKiB: 4096}, nil)
+		access, err := lvm.New().PlanReceive(thin(), state, provider.Volume{
+			UUID:    "11111111-2222-4333-8444-555555555555",
+			Name:    "db_00000_back",
+			SizeKiB: 4096,
+		}, nil)
 		if err != nil || (access.UnzeroedChunk >= 64<<10) != unzeroed {
 			t.Errorf("%s: chunks of %d bytes, %v", attr, access.UnzeroedChunk, err)
 		}

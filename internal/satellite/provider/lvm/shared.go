@@ -19,7 +19,8 @@ func (*Provider) PlanRelease(pool provider.Pool, have *provider.Observed) ([]pro
 	name := b.lv(have.Name)
 	if have.Open {
 		return nil, apierror.New(v1.FailInUse, "cannot release logical volume %s to another node", name).
-			Because("it is open on the node").Fix("Run lsblk /dev/%s to find out what is using it, and stop that.", name)
+			Because("it is open on the node").
+			Fix("Run lsblk /dev/%s to find out what is using it, and stop that.", name)
 	}
 	return []provider.Step{step(provider.EffectDetach, "deactivate shared volume "+name,
 		command("lvchange", "-qq", "--activate", "n", "--select", selectByUUID(have.UUID), name))}, nil
@@ -32,5 +33,6 @@ func checkLocking(p provider.Pool, g volumeGroup) error {
 	}
 	return apierror.New(v1.FailStoragePoolConfigurationError, "storage pool %s has no external locking", p.Name).
 		Because("volume group %s is not shared, so nothing prevents two nodes from using the same volume", g.Name).
-		Fix("Create it with vgcreate --shared, or convert it with vgchange --locktype; see lvmlockd(8).").Ref("StorPool", p.Name)
+		Fix("Create it with vgcreate --shared, or convert it with vgchange --locktype; see lvmlockd(8).").
+		Ref("StorPool", p.Name)
 }

@@ -17,13 +17,18 @@ func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provid
 		return provider.Access{}, err
 	}
 	if have == nil {
-		return provider.Access{}, apierror.New(v1.FailNotFoundSnapshot, "cannot read logical volume %s", b.lv(snap.Name)).
+		return provider.Access{}, apierror.New(v1.FailNotFoundSnapshot, "cannot read logical volume %s",
+			b.lv(snap.Name)).
 			Because("it does not exist").Fix("Take a new snapshot.")
 	}
 	if err := checkOwnership(b, snap, have); err != nil {
 		return provider.Access{}, err
 	}
-	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: []provider.Step{activate(b, snap)}, Close: []provider.Step{deactivate(b, snap)}}, nil
+	return provider.Access{
+		Path:  "/dev/" + b.lv(snap.Name),
+		Open:  []provider.Step{activate(b, snap)},
+		Close: []provider.Step{deactivate(b, snap)},
+	}, nil
 }
 
 func deactivate(b backing, v provider.Volume) provider.Step {
@@ -33,13 +38,16 @@ func deactivate(b backing, v provider.Volume) provider.Step {
 
 // PlanReceive creates a thin volume, which reads as zeros. After the transfer it is left like a snapshot:
 // inactive, with the activation skip flag set.
-func (p *Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
+func (p *Provider) PlanReceive(
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed,
+) (provider.Access, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return provider.Access{}, err
 	}
 	if pool.Kind != v1.ProviderKindLvmThin {
-		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s cannot receive backups", pool.Name).
+		return provider.Access{}, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s cannot receive backups",
+			pool.Name).
 			Because("its volumes are thick provisioned").Fix("Use a pool of kind LVM_THIN.").Ref("StorPool", pool.Name)
 	}
 	steps, err := p.Plan(pool, state, snap, have)
@@ -50,7 +58,10 @@ func (p *Provider) PlanReceive(pool provider.Pool, state provider.PoolState, sna
 }
 
 // PlanReceiveIncremental creates a thin volume that shares the blocks of an earlier snapshot.
-func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+func (p *Provider) PlanReceiveIncremental(
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume,
+	haveBase *provider.Observed,
+) (provider.Access, error) {
 	if have != nil {
 		return p.PlanReceive(pool, state, snap, have)
 	}
@@ -69,5 +80,10 @@ func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.Poo
 func receiveAccess(b backing, state provider.PoolState, snap provider.Volume, steps []provider.Step) provider.Access {
 	skip := step(provider.EffectModify, fmt.Sprintf("set the activation skip flag on %s", b.lv(snap.Name)),
 		command("lvchange", "-qq", "--setactivationskip", "y", "--select", selectByUUID(snap.UUID), b.lv(snap.Name)))
-	return provider.Access{Path: "/dev/" + b.lv(snap.Name), Open: steps, Close: []provider.Step{skip, deactivate(b, snap)}, UnzeroedChunk: state.UnzeroedChunkKiB * 1024}
+	return provider.Access{
+		Path:          "/dev/" + b.lv(snap.Name),
+		Open:          steps,
+		Close:         []provider.Step{skip, deactivate(b, snap)},
+		UnzeroedChunk: state.UnzeroedChunkKiB * 1024,
+	}
 }

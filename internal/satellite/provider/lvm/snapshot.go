@@ -19,14 +19,18 @@ func (*Provider) SnapshotName(volume, snapshot string) string { return volume + 
 
 // PlanSnapshot takes a snapshot of a thin volume. The snapshot is left inactive, with the activation skip
 // flag set, so that nothing on the node mistakes it for the original.
-func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanSnapshot(
+	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed,
+	snap provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err
 	}
 	if pool.Kind != v1.ProviderKindLvmThin {
 		return nil, apierror.New(v1.FailSnapshotsNotSupported, "storage pool %s does not support snapshots", pool.Name).
-			Because("its volumes are thick provisioned").Fix("Use a pool of kind LVM_THIN for snapshots.").Ref("StorPool", pool.Name)
+			Because("its volumes are thick provisioned").
+			Fix("Use a pool of kind LVM_THIN for snapshots.").Ref("StorPool", pool.Name)
 	}
 	if err := validateVolume(pool, b, provider.Volume{Name: snap.Name, UUID: snap.UUID, SizeKiB: 1}); err != nil {
 		return nil, err
@@ -38,7 +42,8 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 		return nil, checkOwnership(b, snap, have)
 	}
 	if haveSource == nil {
-		return nil, apierror.New(v1.FailInvalidResourceState, "cannot take a snapshot of logical volume %s", b.lv(source.Name)).
+		return nil, apierror.New(v1.FailInvalidResourceState, "cannot take a snapshot of logical volume %s",
+			b.lv(source.Name)).
 			Because("it does not exist").Fix("Wait until the volume has been created, then take the snapshot again.")
 	}
 	if err := checkOwnership(b, source, haveSource); err != nil {
@@ -54,19 +59,26 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{"--yes", "--snapshot", "--setactivationskip", "y", "--addtag", tagUUID + snap.UUID, "--name", snap.Name}, opts.Args()...)
-	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("take snapshot %s of volume %s", snap.Name, b.lv(source.Name)),
+	args := append([]string{"--yes", "--snapshot", "--setactivationskip", "y", "--addtag", tagUUID + snap.UUID,
+		"--name", snap.Name}, opts.Args()...)
+	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("take snapshot %s of volume %s",
+		snap.Name, b.lv(source.Name)),
 		command("lvcreate", append(args, b.lv(source.Name))...))}, nil
 }
 
 // PlanSnapshotDelete removes a snapshot in the same way as a volume. Thin snapshots have no dependencies in
 // either direction.
-func (p *Provider) PlanSnapshotDelete(pool provider.Pool, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (p *Provider) PlanSnapshotDelete(
+	pool provider.Pool, snap provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	return p.PlanDelete(pool, snap, have)
 }
 
 // PlanRestore creates a thin volume that shares the blocks of a snapshot. Neither depends on the other.
-func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume, haveSnap *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanRestore(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume,
+	haveSnap *provider.Observed,
+) ([]provider.Step, error) {
 	b, err := parseBacking(pool)
 	if err != nil {
 		return nil, err
@@ -79,7 +91,8 @@ func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want 
 	}
 	if haveSnap == nil {
 		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create logical volume %s", b.lv(want.Name)).
-			Because("its source snapshot %s does not exist", b.lv(snap.Name)).Fix("Make the storage available again, or delete the resource on this node.")
+			Because("its source snapshot %s does not exist", b.lv(snap.Name)).
+			Fix("Make the storage available again, or delete the resource on this node.")
 	}
 	if err := checkOwnership(b, snap, haveSnap); err != nil {
 		return nil, err
@@ -87,6 +100,8 @@ func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want 
 	if state.Err != nil {
 		return nil, state.Err
 	}
-	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s", want.Name, b.lv(snap.Name)),
-		command("lvcreate", "--yes", "--snapshot", "--setactivationskip", "n", "--addtag", tagUUID+want.UUID, "--name", want.Name, b.lv(snap.Name)))}, nil
+	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s",
+		want.Name, b.lv(snap.Name)),
+		command("lvcreate", "--yes", "--snapshot", "--setactivationskip", "n", "--addtag", tagUUID+want.UUID, "--name",
+			want.Name, b.lv(snap.Name)))}, nil
 }

@@ -26,7 +26,11 @@ func poolState(p provider.Pool, b backing, f scanResult) provider.PoolState {
 	if b.thin != "" {
 		return thinState(p, b, g, f)
 	}
-	s := provider.PoolState{Space: unknownSpace(), Identity: g.UUID, Err: cmp.Or(checkVolumeGroup(p, g), checkLocking(p, g))}
+	s := provider.PoolState{
+		Space:    unknownSpace(),
+		Identity: g.UUID,
+		Err:      cmp.Or(checkVolumeGroup(p, g), checkLocking(p, g)),
+	}
 	s.Space.TotalKiB, s.Space.FreeKiB = g.Size.kib(), g.Free.kib()
 	s.Space.GranularityKiB, s.Space.MinIOSizeBytes = g.Extent.kib(), g.blockBytes
 	pvs, err := choosePVs(p, g, f)
@@ -90,16 +94,19 @@ func missingVGError(p provider.Pool, b backing, cause string) error {
 	if cause == "" {
 		cause = "vgs does not list it"
 	}
-	return apierror.New(v1.FailStoragePoolConfigurationError, "cannot use volume group %s of storage pool %s", b.vg, p.Name).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "cannot use volume group %s of storage pool %s",
+		b.vg, p.Name).
 		Because("%s", cause).
 		Fix("Attach the disks of the volume group, create it with vgcreate, or correct StorDriver/StorPoolName.").
 		Ref("StorPool", p.Name)
 }
 
 func vgMismatchError(p provider.Pool, b backing, g volumeGroup) error {
-	return apierror.New(v1.FailStoragePoolConfigurationError, "volume group %s is not the group on which storage pool %s was created", b.vg, p.Name).
+	return apierror.New(v1.FailStoragePoolConfigurationError,
+		"volume group %s is not the group on which storage pool %s was created", b.vg, p.Name).
 		Because("its UUID is %s instead of %s", g.UUID, p.Props[provider.KeyIdentity]).
-		Fix("Attach the disks of the pool's volume group. To use the current volume group for the pool instead, delete the pool's property '%s'.", provider.KeyIdentity).
+		Fix("Attach the disks of the pool's volume group. To use the current volume group for the pool instead, "+
+			"delete the pool's property '%s'.", provider.KeyIdentity).
 		Ref("StorPool", p.Name)
 }
 
@@ -108,7 +115,8 @@ func missingThinPoolError(p provider.Pool, b backing, nameTaken bool) error {
 	if nameTaken {
 		cause = "the logical volume of that name is not a thin pool"
 	}
-	return apierror.New(v1.FailStoragePoolConfigurationError, "cannot use thin pool %s of storage pool %s", b.lv(b.thin), p.Name).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "cannot use thin pool %s of storage pool %s",
+		b.lv(b.thin), p.Name).
 		Because("%s", cause).
 		Fix("Create it with lvcreate --type thin-pool, or correct StorDriver/StorPoolName.").
 		Ref("StorPool", p.Name)
@@ -117,12 +125,14 @@ func missingThinPoolError(p provider.Pool, b backing, nameTaken bool) error {
 // checkVolumeGroup returns an error if nothing can be allocated in the group. In such a state, LVM fails with
 // a message like "Cannot change VG ... while PVs are missing".
 func checkVolumeGroup(p provider.Pool, g volumeGroup) error {
-	f := apierror.New(v1.FailStoragePoolConfigurationError, "cannot change volume group %s of storage pool %s", g.Name, p.Name).
+	f := apierror.New(v1.FailStoragePoolConfigurationError, "cannot change volume group %s of storage pool %s",
+		g.Name, p.Name).
 		Ref("StorPool", p.Name)
 	switch {
 	case g.MissingPV > 0 || attr(g.Attr, 3) == 'p':
 		return f.Because("%d of its physical volumes are missing", max(int64(g.MissingPV), 1)).
-			Fix("Attach the missing disks and run vgextend --restoremissing, or remove them with vgreduce --removemissing.")
+			Fix("Attach the missing disks and run vgextend --restoremissing, " +
+				"or remove them with vgreduce --removemissing.")
 	case attr(g.Attr, 2) == 'x':
 		return f.Because("it is exported").Fix("Run vgimport %s on the node that should use it.", g.Name)
 	case attr(g.Attr, 0) == 'r':
@@ -155,7 +165,8 @@ func checkThinPool(p provider.Pool, b backing, l lvRow) (dataFull bool, err erro
 				"and %s. Start the satellite again.", b.thin, b.vg, name, extendMeta)
 	case health == 'F' || l.Health == "failed":
 		return false, f.Because("it has failed and cannot perform I/O").
-			Fix("Check the kernel log for disk errors, deactivate the pool's volumes and run lvconvert --repair %s.", name)
+			Fix("Check the kernel log for disk errors, deactivate the pool's volumes and run lvconvert --repair %s.",
+				name)
 	case health == 'M' || l.Health == "metadata_read_only":
 		return false, full.Because("its metadata is read-only, which happens when the metadata space is exhausted").
 			Fix("Extend the metadata with %s; nothing can be deleted until then. %s", extendMeta, needsSpace)
@@ -174,7 +185,8 @@ func checkThinPool(p provider.Pool, b backing, l lvRow) (dataFull bool, err erro
 }
 
 func inactiveThinPoolError(p provider.Pool, b backing) error {
-	return apierror.New(v1.FailStoragePoolConfigurationError, "thin pool %s of storage pool %s is not active", b.lv(b.thin), p.Name).
+	return apierror.New(v1.FailStoragePoolConfigurationError, "thin pool %s of storage pool %s is not active",
+		b.lv(b.thin), p.Name).
 		Because("its usage is unknown while it is inactive").
 		Fix("Activate it with lvchange -ay -K %s. Creating a volume in it also activates it.", b.lv(b.thin)).
 		Ref("StorPool", p.Name)

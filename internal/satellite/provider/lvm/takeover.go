@@ -17,7 +17,8 @@ func takeOverSteps(b backing, want provider.Volume, have *provider.Observed, tak
 		return nil
 	}
 	tag := step(provider.EffectModify, fmt.Sprintf("take over volume %s from LINSTOR", b.lv(want.Name)),
-		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUntagged], b.lv(want.Name)))
+		command("lvchange", "-qq", "--addtag", tagUUID+want.UUID, "--select", have.Notes[provider.NoteUntagged],
+			b.lv(want.Name)))
 	tag.Bookkeeping = true
 	return []provider.Step{tag}
 }

@@ -28,7 +28,10 @@ func readTestdata(t testing.TB, name string) string {
 }
 
 func list(t testing.TB, output string) ([]physical.Disk, error) {
-	return physical.List(context.Background(), &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "lsblk", Stdout: output}}})
+	return physical.List(context.Background(), &plantest.Host{
+		T:         t,
+		Responses: []plantest.Response{{Tool: "lsblk", Stdout: output}},
+	})
 }
 
 func TestList(t *testing.T) {
@@ -41,7 +44,14 @@ func TestList(t *testing.T) {
 		got = append(got, d.Node())
 	}
 	want := []v1.PhysicalStorageNode{
-		{Device: "/dev/sda", Size: 4000787030016, Rotational: true, Model: "ST4000NM0035", Serial: "ZC1234", WWN: "0x5000c500a1b2c3d4"},
+		{
+			Device:     "/dev/sda",
+			Size:       4000787030016,
+			Rotational: true,
+			Model:      "ST4000NM0035",
+			Serial:     "ZC1234",
+			WWN:        "0x5000c500a1b2c3d4",
+		},
 		{Device: "/dev/nvme0n1", Size: 1920383410176, Model: "SAMSUNG MZQL21T9", Serial: "S64", WWN: "eui.3634"},
 		{Device: "/dev/sde", Size: 1 << 30},
 	}

@@ -74,9 +74,18 @@ func parse(out []byte) ([]Disk, error) {
 			continue
 		}
 		seen[n.KName] = true
-		disks = append(disks, Disk{Path: n.Path, KName: n.KName, SizeBytes: int64(n.Size), Rotational: bool(n.Rotational),
-			Model: strings.TrimSpace(n.Model), Serial: strings.TrimSpace(n.Serial), WWN: n.WWN,
-			Children: children[n.KName], Unsuitable: unsuitableReasons(n), Contents: contentsOf(n, children[n.KName])})
+		disks = append(disks, Disk{
+			Path:       n.Path,
+			KName:      n.KName,
+			SizeBytes:  int64(n.Size),
+			Rotational: bool(n.Rotational),
+			Model:      strings.TrimSpace(n.Model),
+			Serial:     strings.TrimSpace(n.Serial),
+			WWN:        n.WWN,
+			Children:   children[n.KName],
+			Unsuitable: unsuitableReasons(n),
+			Contents:   contentsOf(n, children[n.KName]),
+		})
 	}
 	return disks, nil
 }

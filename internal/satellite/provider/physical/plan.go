@@ -140,7 +140,8 @@ func (m *Creator) PlanCreate(req v1.PhysicalStorageCreate, o Observed) ([]provid
 			return nil, badDevice(p, "there is no such block device").
 				Fix("Specify a device from the list of physical storage.")
 		case taken[d.Path] != "":
-			return nil, badDevice(p, fmt.Sprintf("it is the same device as %s", taken[d.Path])).Fix("Specify each device only once.")
+			return nil, badDevice(p, fmt.Sprintf("it is the same device as %s", taken[d.Path])).
+				Fix("Specify each device only once.")
 		case !o.Pool.Exists && !d.Unused():
 			return nil, unavailableDeviceError(p, d)
 		}
@@ -185,7 +186,8 @@ func unavailableDeviceError(p string, d *Disk) error {
 	if len(d.Unsuitable) > 0 {
 		return f.Fix("Specify a device from the list of physical storage.")
 	}
-	return f.Fix("Specify another device. If nothing on this device is needed, unmount and remove everything on top of it, then clear it with wipefs -a %s.", p)
+	return f.Fix("Specify another device. If nothing on this device is needed, "+
+		"unmount and remove everything on top of it, then clear it with wipefs -a %s.", p)
 }
 
 func badDevice(p, cause string) *apierror.Error {

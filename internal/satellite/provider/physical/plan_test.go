@@ -32,7 +32,10 @@ func with(r v1.PhysicalStorageCreate, change func(r *v1.PhysicalStorageCreate)) 
 // hostWithoutPool returns a host on which nothing has the pool's name.
 func hostWithoutPool(t *testing.T) *plantest.Host {
 	return &plantest.Host{T: t, Responses: []plantest.Response{
-		{Tool: "lsblk --json --bytes --nodeps --output KNAME,PATH /dev/disk/by-id/ata-1", Stdout: `{"blockdevices":[{"kname":"sda","path":"/dev/sda"}]}`},
+		{
+			Tool:   "lsblk --json --bytes --nodeps --output KNAME,PATH /dev/disk/by-id/ata-1",
+			Stdout: `{"blockdevices":[{"kname":"sda","path":"/dev/sda"}]}`,
+		},
 		{Tool: "lsblk --json --bytes --nodeps", Exit: 32, Stderr: "not a block device"},
 		{Tool: "lsblk", Stdout: readTestdata(t, "lsblk.json")},
 		{Tool: "vgs", Exit: 5, Stdout: `{"report":[{"vg":[]}]}`, Stderr: `Volume group "x" not found`},
@@ -49,12 +52,14 @@ func TestPlanCreate(t *testing.T) {
 	}{
 		{"LVM", req(v1.ProviderKindLvm, "/dev/sda")},
 		{"LVM_THIN", req(lvmThin, "/dev/sda", "/dev/nvme0n1")},
-		{"ZFS mirror by links", with(req(zfsKind, "/dev/disk/by-id/ata-1", "/dev/sde"), func(r *v1.PhysicalStorageCreate) {
-			r.ZpoolCreateArguments = []string{"-o ashift=12", "mirror"}
-		})},
+		{"ZFS mirror by links",
+			with(req(zfsKind, "/dev/disk/by-id/ata-1", "/dev/sde"), func(r *v1.PhysicalStorageCreate) {
+				r.ZpoolCreateArguments = []string{"-o ashift=12", "mirror"}
+			})},
 		{"default name", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.PoolName = "" })},
 		{"arguments", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
-			r.PVCreateArguments, r.VGCreateArguments, r.LVCreateArguments = []string{"--dataalignment", "4m"}, []string{"-s 8m"}, []string{"--chunksize=128k"}
+			r.PVCreateArguments, r.VGCreateArguments, r.LVCreateArguments = []string{"--dataalignment", "4m"},
+				[]string{"-s 8m"}, []string{"--chunksize=128k"}
 		})},
 		{"missing device", req(lvmThin, "/dev/sdx")},
 		{"twice", req(lvmThin, "/dev/sda", "/dev/disk/by-id/ata-1")},
@@ -77,8 +82,12 @@ func TestPlanCreate(t *testing.T) {
 		{"RAID level", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.RaidLevel = "RAID5" })},
 		{"VDO", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VDOEnable = true })},
 		{"SED", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.Sed = true })},
-		{"force", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VGCreateArguments = []string{"--metadatasize 1m -f"} })},
-		{"unterminated quote", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) { r.VGCreateArguments = []string{"'"} })},
+		{"force", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+			r.VGCreateArguments = []string{"--metadatasize 1m -f"}
+		})},
+		{"unterminated quote", with(req(lvmThin, "/dev/sda"), func(r *v1.PhysicalStorageCreate) {
+			r.VGCreateArguments = []string{"'"}
+		})},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
 		o, err := newCreator().Observe(context.Background(), hostWithoutPool(t), tc.req)
@@ -174,7 +183,11 @@ func TestCreateAndUse(t *testing.T) {
 
 func TestCrash(t *testing.T) {
 	for _, kind := range kinds() {
-		for name, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "power loss": {Kind: simhost.Power, Lost: -1}, "lost reply": {Kind: simhost.UnknownOutcome}} {
+		for name, f := range map[string]simhost.Fault{
+			"killed":     {Kind: simhost.Crash},
+			"power loss": {Kind: simhost.Power, Lost: -1},
+			"lost reply": {Kind: simhost.UnknownOutcome},
+		} {
 			t.Run(string(kind)+" "+name, func(t *testing.T) {
 				for k := range 3 {
 					m := newMachine()
@@ -192,7 +205,14 @@ func TestCrash(t *testing.T) {
 
 // Existing data on a disk is never overwritten, whatever it is and whenever it appeared.
 func TestDataIsSafe(t *testing.T) {
-	signatures := map[string]string{"file system": simhost.MarkFS, "LUKS": "luks", "DRBD": "drbd-md", "LVM": "lvm", "ZFS": "zfs", "partitions": simhost.MarkPartitions}
+	signatures := map[string]string{
+		"file system": simhost.MarkFS,
+		"LUKS":        "luks",
+		"DRBD":        "drbd-md",
+		"LVM":         "lvm",
+		"ZFS":         "zfs",
+		"partitions":  simhost.MarkPartitions,
+	}
 	for _, kind := range kinds() {
 		for name, mark := range signatures {
 			m := newMachine()
@@ -220,7 +240,8 @@ func TestDataIsSafe(t *testing.T) {
 		if err := m.SetMark("/dev/vdb", simhost.MarkFS, "xfs"); err != nil {
 			t.Fatal(err)
 		}
-		if err := provider.Execute(context.Background(), m, steps[0]); err == nil || m.Mark("/dev/vdb", simhost.MarkFS) != "xfs" {
+		if err := provider.Execute(context.Background(), m, steps[0]); err == nil ||
+			m.Mark("/dev/vdb", simhost.MarkFS) != "xfs" {
 			t.Errorf("%s over a new file system: %v", kind, err)
 		}
 	}

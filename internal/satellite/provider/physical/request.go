@@ -19,22 +19,26 @@ func (m *Creator) check(req v1.PhysicalStorageCreate) (provider.PoolCreator, err
 	}
 	switch {
 	case !ok:
-		return nil, apierror.New(v1.FailInvalidProvider, "a pool of provider_kind %s cannot be created from devices", req.ProviderKind).
+		return nil, apierror.New(v1.FailInvalidProvider, "a pool of provider_kind %s cannot be created from devices",
+			req.ProviderKind).
 			Because("only LVM, LVM_THIN, ZFS and ZFS_THIN support this").Fix("Use one of these kinds.")
 	case len(req.DevicePaths) == 0:
 		return nil, bad("device_paths", "it is empty", "Specify at least one device.")
 	case req.RaidLevel != "" && !strings.EqualFold(req.RaidLevel, "JBOD"):
 		return nil, bad("raid_level", fmt.Sprintf("%q is not JBOD", req.RaidLevel),
-			"Omit it. For ZFS, specify the RAID level in zpool_create_arguments; for LVM, set StorDriver/LvcreateType on the storage pool.")
+			"Omit it. For ZFS, specify the RAID level in zpool_create_arguments; for LVM, "+
+				"set StorDriver/LvcreateType on the storage pool.")
 	case req.VDOEnable:
 		return nil, bad("vdo_enable", "Holdfast does not create pools on VDO",
 			"Omit it, or create the volume group manually and create a storage pool on it.")
 	case req.Sed:
-		return nil, bad("sed", "Holdfast does not set up self-encrypting drives", "Omit it and use the LUKS layer for encryption.")
+		return nil, bad("sed", "Holdfast does not set up self-encrypting drives",
+			"Omit it and use the LUKS layer for encryption.")
 	}
 	for _, p := range req.DevicePaths {
 		if !strings.HasPrefix(p, "/dev/") || path.Clean(p) != p || strings.ContainsAny(p, "\x00\n\t ") {
-			return nil, bad("device_paths", fmt.Sprintf("%q is not a device path", p), "Specify absolute paths under /dev.")
+			return nil, bad("device_paths", fmt.Sprintf("%q is not a device path",
+				p), "Specify absolute paths under /dev.")
 		}
 	}
 	return creator, nil

@@ -138,7 +138,8 @@ func testDelete(t *testing.T, h Harness) {
 		t.Fatal(err)
 	}
 	if before.Space.FreeKiB != after.Space.FreeKiB {
-		t.Errorf("free space was %d KiB and is %d KiB after deleting all volumes", before.Space.FreeKiB, after.Space.FreeKiB)
+		t.Errorf("free space was %d KiB and is %d KiB after deleting all volumes",
+			before.Space.FreeKiB, after.Space.FreeKiB)
 	}
 }
 

@@ -40,7 +40,9 @@ func testCrash(t *testing.T, h Harness) {
 const maxSteps = 60
 
 // crashEverywhere runs an operation with a fault after its kth change, for every k, and then resumes it.
-func crashEverywhere(t *testing.T, h Harness, f simhost.Fault, existing []provider.Volume, want provider.Volume, remove bool) {
+func crashEverywhere(
+	t *testing.T, h Harness, f simhost.Fault, existing []provider.Volume, want provider.Volume, remove bool,
+) {
 	for k := range maxSteps {
 		b := newFixture(t, h)
 		b.prepare(existing)
@@ -103,7 +105,9 @@ func (b *fixture) prepare(existing []provider.Volume) {
 
 // convergeWithFault runs an operation with a fault after its kth change. injected reports whether the fault
 // occurred.
-func (b *fixture) convergeWithFault(k int, f simhost.Fault, want provider.Volume, remove bool) (injected bool, err error) {
+func (b *fixture) convergeWithFault(
+	k int, f simhost.Fault, want provider.Volume, remove bool,
+) (injected bool, err error) {
 	schedule := simhost.AfterChange(k, f)
 	b.m.SetFaults(simhost.FaultFunc(func(p simhost.Point) simhost.Fault {
 		out := schedule.At(p)

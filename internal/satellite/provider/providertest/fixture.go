@@ -34,7 +34,11 @@ func newFixture(t *testing.T, h Harness) *fixture {
 }
 
 func vol(name string, sizeKiB int64) provider.Volume {
-	return provider.Volume{UUID: "11111111-2222-4333-8444-" + fmt.Sprintf("%012x", len(name)) + name, Name: name, SizeKiB: sizeKiB}
+	return provider.Volume{
+		UUID:    "11111111-2222-4333-8444-" + fmt.Sprintf("%012x", len(name)) + name,
+		Name:    name,
+		SizeKiB: sizeKiB,
+	}
 }
 
 // restart simulates a restart of the satellite after a crash.

@@ -34,7 +34,14 @@ func runRandomOperations(t *testing.T, h Harness, seed uint64) {
 		}
 	}
 	rnd := rand.New(rand.NewPCG(seed, 7))
-	faults := simhost.Seeded(seed, simhost.Rates{Fail: .04, Full: .02, Hang: .03, UnknownOutcome: .05, Crash: .04, Power: .02})
+	faults := simhost.Seeded(seed, simhost.Rates{
+		Fail:           .04,
+		Full:           .02,
+		Hang:           .03,
+		UnknownOutcome: .05,
+		Crash:          .04,
+		Power:          .02,
+	})
 	sizes := map[string]int64{}
 	written := map[string]bool{}
 	for range 25 {

@@ -25,7 +25,11 @@ func Snapshots(t *testing.T, h SnapshotHarness) {
 	t.Run("take and remove", h.testTakeAndRemove)
 	t.Run("foreign", h.testForeignSnapshot)
 	t.Run("wrong source volume", h.testWrongSource)
-	for name, f := range map[string]simhost.Fault{"killed": {Kind: simhost.Crash}, "lost reply": {Kind: simhost.UnknownOutcome}, "power loss": {Kind: simhost.Power, Lost: -1}} {
+	for name, f := range map[string]simhost.Fault{
+		"killed":     {Kind: simhost.Crash},
+		"lost reply": {Kind: simhost.UnknownOutcome},
+		"power loss": {Kind: simhost.Power, Lost: -1},
+	} {
 		t.Run(name, func(t *testing.T) { h.testInterrupted(t, f) })
 		t.Run("restore "+name, func(t *testing.T) { h.testInterruptedRestore(t, f) })
 	}

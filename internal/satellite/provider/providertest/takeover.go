@@ -38,7 +38,8 @@ func testTakeOver(t *testing.T, h Harness) {
 	}
 	b.mustConverge(want, false)
 	after := b.wantReady(want)
-	if after.Path != before.Path || after.SizeKiB != before.SizeKiB || b.m.Mark(after.Path, simhost.MarkData) != "precious" {
+	if after.Path != before.Path || after.SizeKiB != before.SizeKiB ||
+		b.m.Mark(after.Path, simhost.MarkData) != "precious" {
 		t.Errorf("the volume changed from %+v to %+v", before, after)
 	}
 	if c := b.m.Changes(); len(c) > 1 {

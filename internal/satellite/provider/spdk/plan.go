@@ -17,14 +17,18 @@ const changeTimeout = 5 * time.Minute
 
 // Plan creates or grows the volume and exports it. It also restores the export after a restart of SPDK, which
 // does not persist exports.
-func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (Provider) Plan(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	found, err := checkOwnership(want, have)
 	if err := cmp.Or(state.Err, err); err != nil {
 		return nil, err
 	}
 	if need := want.SizeKiB - found.KiB; need > state.Space.FreeKiB {
-		return nil, apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool %s does not have enough space for volume %s.", pool.Name, want.Name).
-			Because("%d KiB are free, but %d KiB are needed", state.Space.FreeKiB, need).Fix("Delete volumes from this pool, or use another pool.")
+		return nil, apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool %s does not have enough space for volume %s.",
+			pool.Name, want.Name).
+			Because("%d KiB are free, but %d KiB are needed", state.Space.FreeKiB, need).
+			Fix("Delete volumes from this pool, or use another pool.")
 	}
 	var steps []provider.Step
 	switch mib := strconv.FormatInt((want.SizeKiB+1023)>>10, 10); {
@@ -37,7 +41,8 @@ func (Provider) Plan(pool provider.Pool, state provider.PoolState, want provider
 	case x == nil && found.NQN != "":
 		steps = append(steps, step(pool, want, provider.EffectDetach, "unexport"))
 	case x != nil && !slices.Contains(found.Listeners, fmt.Sprintf("%s %s %d", x.Transport, x.Address, x.Port)):
-		steps = append(steps, step(pool, want, provider.EffectAttach, "export", "--nqn", x.Subsystem, "--serial", x.Serial(), "--nsid", strconv.Itoa(x.NSID()),
+		steps = append(steps, step(pool, want, provider.EffectAttach, "export", "--nqn", x.Subsystem, "--serial",
+			x.Serial(), "--nsid", strconv.Itoa(x.NSID()),
 			"--uuid", x.UUID(), "--transport", x.Transport, "--address", x.Address, "--port", strconv.Itoa(x.Port)))
 	}
 	return steps, nil
@@ -74,5 +79,6 @@ func checkOwnership(want provider.Volume, have *provider.Observed) (volume, erro
 		return found, nil
 	}
 	return volume{}, apierror.New(v1.FailUUIDVolume, "Volume %s was not created by Holdfast.", have.Path).
-		Because("its name does not end with the UUID %s", want.UUID).Fix("Rename it with bdev_lvol_rename, or use a different resource name.")
+		Because("its name does not end with the UUID %s", want.UUID).
+		Fix("Rename it with bdev_lvol_rename, or use a different resource name.")
 }

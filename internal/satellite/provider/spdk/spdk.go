@@ -35,8 +35,15 @@ func New() Provider { return Provider{} }
 
 // Kinds returns SPDK, which requires a running target, and REMOTE_SPDK.
 func (Provider) Kinds() []provider.Kind {
-	return []provider.Kind{{Kind: v1.ProviderKindRemoteSpdk}, {Kind: v1.ProviderKindSpdk, Tools: []provider.Tool{{Name: "SPDK",
-		Argv: []string{satelliteBinary, "spdk", "version"}, Version: regexp.MustCompile(`SPDK v([0-9.]+)`), Package: satelliteBinary}}}}
+	return []provider.Kind{{Kind: v1.ProviderKindRemoteSpdk}, {
+		Kind: v1.ProviderKindSpdk,
+		Tools: []provider.Tool{{
+			Name:    "SPDK",
+			Argv:    []string{satelliteBinary, "spdk", "version"},
+			Version: regexp.MustCompile(`SPDK v([0-9.]+)`),
+			Package: satelliteBinary,
+		}},
+	}}
 }
 
 // store is the output of the list command.
@@ -55,7 +62,10 @@ type volume struct {
 
 // Scan queries the target once per pool. Devices are keyed by UUID, or by name if they have no UUID.
 func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) (provider.Observation, error) {
-	obs := provider.Observation{Pools: map[string]provider.PoolState{}, Devices: map[string]map[string]provider.Observed{}}
+	obs := provider.Observation{
+		Pools:   map[string]provider.PoolState{},
+		Devices: map[string]map[string]provider.Observed{},
+	}
 	for _, p := range pools {
 		var s store
 		r, err := h.Run(ctx, command(p, "list"))
@@ -65,26 +75,46 @@ func (Provider) Scan(ctx context.Context, h hostio.Host, pools []provider.Pool) 
 		if err != nil {
 			return provider.Observation{}, fmt.Errorf("cannot list the volumes of pool %s: %w", p.Name, err)
 		}
-		obs.Pools[p.Name] = provider.PoolState{Identity: s.UUID, Err: checkPool(p, s, r),
-			Space: provider.Space{TotalKiB: s.TotalKiB, FreeKiB: s.FreeKiB, GranularityKiB: s.ClusterKiB, DataPercent: -1, MetaPercent: -1}}
+		obs.Pools[p.Name] = provider.PoolState{
+			Identity: s.UUID,
+			Err:      checkPool(p, s, r),
+			Space: provider.Space{
+				TotalKiB:       s.TotalKiB,
+				FreeKiB:        s.FreeKiB,
+				GranularityKiB: s.ClusterKiB,
+				DataPercent:    -1,
+				MetaPercent:    -1,
+			},
+		}
 		obs.Devices[p.Name] = map[string]provider.Observed{}
 		for _, v := range s.Volumes {
 			name, id, _ := strings.Cut(v.Name, "@")
-			obs.Devices[p.Name][cmp.Or(id, name)] = provider.Observed{Pool: p.Name, Name: name, UUID: id, SizeKiB: v.KiB, AllocatedKiB: v.KiB,
-				Path: "spdk:" + p.Backing + "/" + v.Name, Open: v.Busy, Private: v}
+			obs.Devices[p.Name][cmp.Or(id, name)] = provider.Observed{
+				Pool:         p.Name,
+				Name:         name,
+				UUID:         id,
+				SizeKiB:      v.KiB,
+				AllocatedKiB: v.KiB,
+				Path:         "spdk:" + p.Backing + "/" + v.Name,
+				Open:         v.Busy,
+				Private:      v,
+			}
 		}
 	}
 	return obs, nil
 }
 
 func checkPool(p provider.Pool, s store, r hostio.Result) error {
-	f := apierror.New(v1.FailStoragePoolConfigurationError, "Cannot use logical volume store %s of pool %s.", p.Backing, p.Name).Ref("StorPool", p.Name)
+	f := apierror.New(v1.FailStoragePoolConfigurationError, "Cannot use logical volume store %s of pool %s.",
+		p.Backing, p.Name).Ref("StorPool", p.Name)
 	switch {
 	case r.ExitCode != 0:
 		return f.Because("%s", strings.TrimSpace(string(r.Stderr))).
-			Fix("Check that SPDK is running and has this store. For a remote target, check the node's StorDriver/RemoteSpdk properties.")
+			Fix("Check that SPDK is running and has this store. For a remote target, " +
+				"check the node's StorDriver/RemoteSpdk properties.")
 	case p.IdentityChanged(s.UUID):
-		return f.Because("it is a different store with the same name").Fix("Restore the original store, or remove the pool's property %s.", provider.KeyIdentity)
+		return f.Because("it is a different store with the same name").
+			Fix("Restore the original store, or remove the pool's property %s.", provider.KeyIdentity)
 	}
 	return nil
 }
@@ -96,8 +126,14 @@ func command(p provider.Pool, verb string, args ...string) hostio.Cmd {
 	if p.Kind == v1.ProviderKindRemoteSpdk {
 		get := func(key string) string { return p.Props["StorDriver/RemoteSpdk/"+key] }
 		// Marshaling plain data cannot fail.
-		c.Stdin, _ = json.Marshal(map[string]string{"Host": cmp.Or(get("ApiHost"), "localhost"), "Port": get("ApiPort"), "User": get("UserName"),
-			"Password": get("UserPassword"), "UserEnv": get("UserNameEnv"), "PasswordEnv": get("UserPasswordEnv")})
+		c.Stdin, _ = json.Marshal(map[string]string{
+			"Host":        cmp.Or(get("ApiHost"), "localhost"),
+			"Port":        get("ApiPort"),
+			"User":        get("UserName"),
+			"Password":    get("UserPassword"),
+			"UserEnv":     get("UserNameEnv"),
+			"PasswordEnv": get("UserPasswordEnv"),
+		})
 	}
 	return c
 }

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	lvmVersionOutput        = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n  Driver version:  4.47.0\n"
+	lvmVersionOutput = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n" +
+		"  Driver version:  4.47.0\n"
 	lvmVersionWithoutDriver = "  LVM version:     2.03.16(2) (2022-05-18)\n  Library version: 1.02.185 (2022-05-18)\n"
 	zfsVersionOutput        = "zfs-2.1.11-1+deb12u1\nzfs-kmod-2.1.11-1+deb12u1\n"
 )
@@ -69,16 +70,33 @@ func TestCheckReasons(t *testing.T) {
 		reason string
 	}{
 		{"no lvm", missing, missing, v1.ProviderKindLvm, "lvm is not installed (package lvm2)"},
-		{"no lvm in the path", plantest.Response{Err: fmt.Errorf("run lvm: %w", exec.ErrNotFound)}, missing, v1.ProviderKindLvm, "lvm is not installed"},
-		{"no thin_check", plantest.Response{Stdout: lvmVersionOutput}, missing, v1.ProviderKindLvmThin, "thin_check is not installed (package thin-provisioning-tools)"},
-		{"no device-mapper", plantest.Response{Stdout: lvmVersionWithoutDriver, Stderr: "/dev/mapper/control: open failed: No such device\n"}, missing,
+		{"no lvm in the path", plantest.Response{Err: fmt.Errorf("run lvm: %w", exec.ErrNotFound)}, missing,
+			v1.ProviderKindLvm, "lvm is not installed"},
+		{"no thin_check", plantest.Response{Stdout: lvmVersionOutput}, missing, v1.ProviderKindLvmThin,
+			"thin_check is not installed (package thin-provisioning-tools)"},
+		{"no device-mapper", plantest.Response{
+			Stdout: lvmVersionWithoutDriver,
+			Stderr: "/dev/mapper/control: open failed: No such device\n",
+		}, missing,
 			v1.ProviderKindLvm, "the kernel has no device-mapper: load the module dm_mod"},
-		{"no module", missing, plantest.Response{Stdout: "zfs-2.1.11-1\n", Exit: 1}, v1.ProviderKindZfs, "the kernel has no zfs-kmod: load the module zfs"},
-		{"unexpected output", plantest.Response{Stderr: "segfault\n", Exit: 139}, missing, v1.ProviderKindLvm, "lvm version exited with 139 without printing a version: segfault"},
+		{"no module", missing, plantest.Response{
+			Stdout: "zfs-2.1.11-1\n",
+			Exit:   1,
+		}, v1.ProviderKindZfs, "the kernel has no zfs-kmod: load the module zfs"},
+		{"unexpected output", plantest.Response{
+			Stderr: "segfault\n",
+			Exit:   139,
+		}, missing, v1.ProviderKindLvm, "lvm version exited with 139 without printing a version: segfault"},
 	} {
 		tc.lvm.Tool, tc.zfs.Tool = "lvm", "zfs"
-		h := &plantest.Host{T: t, Responses: []plantest.Response{tc.lvm, tc.zfs,
-			{Tool: "thin_check", Err: fs.ErrNotExist}, {Tool: "losetup", Err: fs.ErrNotExist}, {Tool: "holdfast-satellite", Err: fs.ErrNotExist}}}
+		h := &plantest.Host{
+			T: t,
+			Responses: []plantest.Response{tc.lvm, tc.zfs,
+				{
+					Tool: "thin_check",
+					Err:  fs.ErrNotExist,
+				}, {Tool: "losetup", Err: fs.ErrNotExist}, {Tool: "holdfast-satellite", Err: fs.ErrNotExist}},
+		}
 		got, err := support.Check(context.Background(), h, all.Providers()...)
 		if err != nil {
 			t.Fatal(err)

@@ -76,22 +76,29 @@ func addUnderFormerName(formerVolume string, snapshots, out map[string]provider.
 func setAside(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
 	name, deps := dataset(pool, want), have.Notes[noteDependents]
 	e := apierror.New(v1.FailInUse, "cannot remove ZFS volume %s", name)
-	const deleteDependents = "Delete them first: snapshots with snapshot delete, and others with zfs destroy. zfs promote makes a clone independent of its origin."
-	if strategy := cmp.Or(want.Props[KeyDeleteStrategy], pool.Props[KeyDeleteStrategy]); strings.EqualFold(strategy, "Delete") {
-		return nil, e.Because("snapshots or clones depend on it: %s", deps).Fix("%s Alternatively, change %s on the resource definition or the controller from Delete to Dynamic. The volume is then renamed, and removed once nothing depends on it.",
-			deleteDependents, KeyDeleteStrategy)
+	const deleteDependents = "Delete them first: snapshots with snapshot delete, and others with zfs destroy. " +
+		"zfs promote makes a clone independent of its origin."
+	if strategy := cmp.Or(want.Props[KeyDeleteStrategy], pool.Props[KeyDeleteStrategy]); strings.EqualFold(strategy,
+		"Delete") {
+		return nil, e.Because("snapshots or clones depend on it: %s", deps).
+			Fix("%s Alternatively, change %s on the resource definition or the controller from Delete to Dynamic. "+
+				"The volume is then renamed, and removed once nothing depends on it.",
+				deleteDependents, KeyDeleteStrategy)
 	}
 	to := pool.Backing + "/" + have.Notes[noteAside]
 	if len(to) > maxDataset || have.Notes[noteAside] == "" {
-		return nil, e.Because("snapshots or clones depend on it: %s; it cannot be renamed because the new name would be longer than %d characters", deps, maxDataset).Fix(deleteDependents)
+		return nil, e.Because("snapshots or clones depend on it: %s; it cannot be renamed because the new name would "+
+			"be longer than %d characters", deps, maxDataset).Fix(deleteDependents)
 	}
 	// A volume that is set aside is never written again, so it needs no reservation.
 	return []provider.Step{
 		settle(provider.EffectDetach, fmt.Sprintf("wait for udev to release %s", name)),
-		step(provider.EffectModify, fmt.Sprintf("mark volume %s for later removal because snapshots depend on it", name),
+		step(provider.EffectModify, fmt.Sprintf("mark volume %s for later removal because snapshots depend on it",
+			name),
 			"zfs", "set", propAside+"="+want.Name, name),
 		step(provider.EffectModify, fmt.Sprintf("set volume %s aside", name), "zfs", "rename", name, to),
-		step(provider.EffectModify, fmt.Sprintf("release the space reservation of %s", to), "zfs", "set", "refreservation=none", to),
+		step(provider.EffectModify, fmt.Sprintf("release the space reservation of %s", to), "zfs", "set",
+			"refreservation=none", to),
 	}, nil
 }
 
@@ -114,9 +121,13 @@ func (*Provider) PlanSweep(pools []provider.Pool, obs provider.Observation) [][]
 				continue
 			}
 			done[name] = true
-			destroy := step(provider.EffectDestroy, fmt.Sprintf("remove volume %s, which was set aside and no longer has dependents", name), "zfs", "destroy", name)
+			destroy := step(provider.EffectDestroy,
+				fmt.Sprintf("remove volume %s, which was set aside and no longer has dependents", name), "zfs",
+				"destroy", name)
 			destroy.Destructive = true
-			out = append(out, []provider.Step{settle(provider.EffectDetach, fmt.Sprintf("wait for udev to release %s", name)), destroy})
+			out = append(out, []provider.Step{
+				settle(provider.EffectDetach, fmt.Sprintf("wait for udev to release %s", name)), destroy,
+			})
 		}
 	}
 	return out

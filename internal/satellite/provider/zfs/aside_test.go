@@ -64,7 +64,8 @@ func (b *fixture) create(v provider.Volume) {
 func (b *fixture) snapshot(of provider.Volume, s provider.Volume) {
 	b.t.Helper()
 	obs := b.scan()
-	steps, err := zfs.New().PlanSnapshot(b.pool, obs.Pools["fat"], of, findDevice(obs, "fat", of.Name), s, findDevice(obs, "fat", s.Name))
+	steps, err := zfs.New().PlanSnapshot(b.pool, obs.Pools["fat"], of, findDevice(obs, "fat", of.Name), s,
+		findDevice(obs, "fat", s.Name))
 	b.execute(9, steps, err)
 }
 
@@ -182,7 +183,8 @@ func TestSweepKeepsVolumeWithNewSnapshot(t *testing.T) {
 	b.z.Snapshot("tank/r_00000", "s")
 	b.remove(v, 9)
 	aside := "tank/_deleted_r_00000_" + uuidA
-	if _, err := hostio.RunChecked(context.Background(), b.m, hostio.Command("zfs", "destroy", aside+"@s")); err != nil {
+	if _, err := hostio.RunChecked(context.Background(), b.m,
+		hostio.Command("zfs", "destroy", aside+"@s")); err != nil {
 		t.Fatal(err)
 	}
 	plan := zfs.New().PlanSweep([]provider.Pool{b.pool}, b.scan())

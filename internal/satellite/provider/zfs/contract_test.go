@@ -38,11 +38,13 @@ func TestContract(t *testing.T) {
 						return nil
 					},
 					"volume with a different UUID": func(m *simhost.Machine, p provider.Pool, name string) error {
-						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, map[string]string{"holdfast:uuid": "aaaaaaaa-2222-4333-8444-555555555555"})
+						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20,
+							map[string]string{"holdfast:uuid": "aaaaaaaa-2222-4333-8444-555555555555"})
 						return nil
 					},
 					"volume that inherits the UUID": func(m *simhost.Machine, p provider.Pool, name string) error {
-						zfsOf[m].AddDataset(p.Backing, map[string]string{"holdfast:uuid": "11111111-2222-4333-8444-000000000007" + name})
+						zfsOf[m].AddDataset(p.Backing,
+							map[string]string{"holdfast:uuid": "11111111-2222-4333-8444-000000000007" + name})
 						zfsOf[m].PlantVolume(p.Backing+"/"+name, 8<<20, nil)
 						return nil
 					},
@@ -52,7 +54,10 @@ func TestContract(t *testing.T) {
 					},
 				},
 				Linstor: func(p provider.Pool, name string, sizeKiB int64) []hostio.Cmd {
-					return []hostio.Cmd{hostio.Command("zfs", "create", "-V", fmt.Sprint(sizeKiB<<10), p.Backing+"/"+name), hostio.Command("udevadm", "settle")}
+					return []hostio.Cmd{
+						hostio.Command("zfs", "create", "-V", fmt.Sprint(sizeKiB<<10), p.Backing+"/"+name),
+						hostio.Command("udevadm", "settle"),
+					}
 				},
 			}
 			if kind == v1.ProviderKindZfs {
@@ -163,15 +168,19 @@ func TestSnapshotContract(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			zfsOf := map[*simhost.Machine]*simhost.ZFS{}
 			providertest.Snapshots(t, providertest.SnapshotHarness{
-				Harness: providertest.Harness{Kind: kind, Provider: zfs.New(), Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) {
-					m := simhost.NewMachine("n1")
-					m.AddDisk("/dev/vdb", "b", providertest.PoolKiB<<10)
-					zfsOf[m] = simhost.NewZFS(m)
-					if err := zfsOf[m].AddPool("tank", "/dev/vdb"); err != nil {
-						t.Fatal(err)
-					}
-					return m, provider.Pool{Name: "p", Kind: kind, Backing: "tank"}
-				}},
+				Harness: providertest.Harness{
+					Kind:     kind,
+					Provider: zfs.New(),
+					Setup: func(t testing.TB) (*simhost.Machine, provider.Pool) {
+						m := simhost.NewMachine("n1")
+						m.AddDisk("/dev/vdb", "b", providertest.PoolKiB<<10)
+						zfsOf[m] = simhost.NewZFS(m)
+						if err := zfsOf[m].AddPool("tank", "/dev/vdb"); err != nil {
+							t.Fatal(err)
+						}
+						return m, provider.Pool{Name: "p", Kind: kind, Backing: "tank"}
+					},
+				},
 				Data: func(m *simhost.Machine, p provider.Pool, name string) string {
 					obs, err := zfs.New().Scan(context.Background(), m.Process(), []provider.Pool{p})
 					if err != nil {
@@ -204,7 +213,10 @@ func TestSnapshotOptions(t *testing.T) {
 	for _, name := range []string{"r_00000", "r_00000@", "r_00000@a,b", "r_00000@%", "r_00000@-r"} {
 		invalid := snap
 		invalid.Name = name
-		if steps, err := zfs.New().PlanSnapshotDelete(thick(), invalid, &provider.Observed{Name: name, UUID: snap.UUID}); err == nil {
+		if steps, err := zfs.New().PlanSnapshotDelete(thick(), invalid, &provider.Observed{
+			Name: name,
+			UUID: snap.UUID,
+		}); err == nil {
 			t.Errorf("the name %q was accepted: %v", name, steps)
 		}
 	}

@@ -18,7 +18,9 @@ import (
 func (*Provider) Backing(_ v1.ProviderKind, name string) string { return name }
 
 // ScanDevicePool checks whether the pool exists, and reads its ownership property and its devices.
-func (*Provider) ScanDevicePool(ctx context.Context, h hostio.Host, _ v1.ProviderKind, name string) (provider.DevicePoolState, error) {
+func (*Provider) ScanDevicePool(
+	ctx context.Context, h hostio.Host, _ v1.ProviderKind, name string,
+) (provider.DevicePoolState, error) {
 	var s provider.DevicePoolState
 	if err := checkPoolName(name); err != nil {
 		return s, err
@@ -80,7 +82,9 @@ func (*Provider) PlanDevicePool(want provider.DevicePool, have provider.DevicePo
 
 // hasMountPoint reports whether the user's options specify a mount point for the pool.
 func hasMountPoint(opts toolopt.Options) bool {
-	return slices.ContainsFunc(opts, func(o toolopt.Option) bool { return o.Name == "-m" || strings.HasPrefix(o.Value, "mountpoint=") })
+	return slices.ContainsFunc(opts, func(o toolopt.Option) bool {
+		return o.Name == "-m" || strings.HasPrefix(o.Value, "mountpoint=")
+	})
 }
 
 var (
@@ -107,11 +111,13 @@ func splitArgs(want provider.DevicePool) (layout []string, opts toolopt.Options,
 		}
 	}
 	if len(layout) > 1 {
-		return nil, nil, badArgs("zpool_create_arguments", fmt.Sprintf("it specifies several RAID levels: %v", layout), "Specify only one RAID level.")
+		return nil, nil, badArgs("zpool_create_arguments", fmt.Sprintf("it specifies several RAID levels: %v", layout),
+			"Specify only one RAID level.")
 	}
 	if opts, err = toolopt.ZpoolCreate().ParseWords(rest); err != nil {
 		return nil, nil, badArgs("zpool_create_arguments", err.Error(), "Use only "+toolopt.ZpoolCreate().Allowed()+
-			" and a RAID level; specify devices in device_paths, and clear a device whose data is not needed with wipefs -a.")
+			" and a RAID level; specify devices in device_paths, and clear a device whose data is not needed "+
+			"with wipefs -a.")
 	}
 	return layout, opts, nil
 }
@@ -121,7 +127,8 @@ func checkPoolName(name string) error {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidStoragePoolName, "pool_name %q is invalid", name).
-		Because("a ZFS pool name must start with a letter, contain only letters, digits and _.:-, and must not resemble mirror, raidz, draid, spare, log or c0").
+		Because("a ZFS pool name must start with a letter, contain only letters, digits and _.:-, " +
+			"and must not resemble mirror, raidz, draid, spare, log or c0").
 		Fix("Use another pool name.")
 }
 

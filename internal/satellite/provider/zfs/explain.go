@@ -34,42 +34,58 @@ type knownError struct {
 func knownErrors() []knownError {
 	module := "Load the kernel module with modprobe zfs."
 	retry := "Repeat the operation; the node is scanned again first."
-	device := "Use another device. If the data on this device is not needed, clear it with wipefs -a or zpool labelclear."
+	device := "Use another device. If the data on this device is not needed, " +
+		"clear it with wipefs -a or zpool labelclear."
 	deps := "Delete the snapshots and clones first. zfs promote makes a clone independent of its origin."
 	return []knownError{
 		{"ZFS modules cannot be auto-loaded", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
 		{"ZFS modules are not loaded", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
 		{"/dev/zfs and /proc/self/mounts are required", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
 		{"initialize the libzfs library", ErrNoModule, v1.FailSatelliteDoesNotSupportProvider, module},
-		{"pool I/O is currently suspended", ErrSuspended, v1.FailStoragePoolConfigurationError, "Reattach the disks and run zpool clear."},
+		{"pool I/O is currently suspended", ErrSuspended, v1.FailStoragePoolConfigurationError,
+			"Reattach the disks and run zpool clear."},
 		{"dataset already exists", ErrExists, v1.FailExistsVolume, retry},
 		{"pool already exists", ErrExists, v1.FailExistsStoragePool, "Use another pool name."},
-		{"out of space", ErrNoSpace, v1.FailNotEnoughFreeSpace, "Add disks with zpool add, or delete volumes or snapshots of the pool."},
-		{"size is greater than available space", ErrNoSpace, v1.FailNotEnoughFreeSpace, "Add disks with zpool add, or delete volumes or snapshots of the pool."},
+		{"out of space", ErrNoSpace, v1.FailNotEnoughFreeSpace,
+			"Add disks with zpool add, or delete volumes or snapshots of the pool."},
+		{"size is greater than available space", ErrNoSpace, v1.FailNotEnoughFreeSpace,
+			"Add disks with zpool add, or delete volumes or snapshots of the pool."},
 		{"has dependent clones", ErrDependents, v1.FailInUse, deps},
 		{"has children", ErrDependents, v1.FailInUse, deps},
-		{"dataset is busy", ErrInUse, v1.FailInUse, "Stop whatever is using the device; lsblk shows what is stacked on it."},
+		{
+			"dataset is busy", ErrInUse, v1.FailInUse,
+			"Stop whatever is using the device; lsblk shows what is stacked on it.",
+		},
 		{"is in use and contains", ErrDeviceUse, v1.FailInUse, device},
 		{"is part of", ErrDeviceUse, v1.FailInUse, device},
 		{"contains a", ErrDeviceUse, v1.FailInUse, device},
 		{"is busy", ErrDeviceUse, v1.FailInUse, device},
 		{"does not exist", ErrNotFound, v1.FailNotFoundVolume, retry},
-		{"no such pool", ErrNotFound, v1.FailStoragePoolConfigurationError, "Attach the disks and run zpool import, or correct StorDriver/StorPoolName."},
-		{"must be a multiple of volume block size", ErrOptions, v1.FailInvalidVolumeSize, "Use a size that is a multiple of the volblocksize in " + KeyCreateOptions + "."},
-		{"pool is read-only", ErrReadOnly, v1.FailStoragePoolConfigurationError, "Run zpool export and import the pool again without readonly."},
-		{"cannot resolve path", ErrNotFound, v1.FailInvalidRequest, "Specify a device from the list of physical storage."},
-		{"must be power of 2", ErrOptions, v1.FailInvalidProp, "Correct " + KeyCreateOptions + " or the supplied arguments."},
-		{"must be one of", ErrOptions, v1.FailInvalidProp, "Correct " + KeyCreateOptions + " or the supplied arguments."},
-		{"invalid property", ErrOptions, v1.FailInvalidProp, "Correct " + KeyCreateOptions + " or the supplied arguments."},
-		{"invalid option", ErrOptions, v1.FailInvalidProp, "Correct " + KeyCreateOptions + " or the supplied arguments."},
+		{"no such pool", ErrNotFound, v1.FailStoragePoolConfigurationError,
+			"Attach the disks and run zpool import, or correct StorDriver/StorPoolName."},
+		{"must be a multiple of volume block size", ErrOptions, v1.FailInvalidVolumeSize,
+			"Use a size that is a multiple of the volblocksize in " + KeyCreateOptions + "."},
+		{"pool is read-only", ErrReadOnly, v1.FailStoragePoolConfigurationError,
+			"Run zpool export and import the pool again without readonly."},
+		{"cannot resolve path", ErrNotFound, v1.FailInvalidRequest,
+			"Specify a device from the list of physical storage."},
+		{"must be power of 2", ErrOptions, v1.FailInvalidProp,
+			"Correct " + KeyCreateOptions + " or the supplied arguments."},
+		{"must be one of", ErrOptions, v1.FailInvalidProp,
+			"Correct " + KeyCreateOptions + " or the supplied arguments."},
+		{"invalid property", ErrOptions, v1.FailInvalidProp,
+			"Correct " + KeyCreateOptions + " or the supplied arguments."},
+		{"invalid option", ErrOptions, v1.FailInvalidProp,
+			"Correct " + KeyCreateOptions + " or the supplied arguments."},
 		{"usage:", ErrOptions, v1.FailInvalidProp, "Correct " + KeyCreateOptions + " or the supplied arguments."},
-		{"invalid vdev specification", ErrOptions, v1.FailInvalidRequest, "Correct device_paths and zpool_create_arguments."},
+		{"invalid vdev specification", ErrOptions, v1.FailInvalidRequest,
+			"Correct device_paths and zpool_create_arguments."},
 	}
 }
 
 // Explain interprets the error output of zfs and zpool.
 func (*Provider) Explain(c hostio.Cmd, r hostio.Result) error {
-	if len(c.Argv) == 0 || c.Argv[0] != "zfs" && c.Argv[0] != "zpool" {
+	if len(c.Argv) == 0 || (c.Argv[0] != "zfs" && c.Argv[0] != "zpool") {
 		return nil
 	}
 	output := errorText(r.Stderr)

@@ -54,7 +54,10 @@ func readTestdata(t testing.TB, name string) string {
 // recordedHost returns a host that replays the recorded output for the pool "tank".
 func recordedHost(t testing.TB) *plantest.Host {
 	return &plantest.Host{T: t, Responses: []plantest.Response{
-		{Tool: "zpool list", Stdout: readTestdata(t, "zpool-list.txt")}, {Tool: "zfs list", Stdout: readTestdata(t, "zfs-list.txt")},
+		{
+			Tool:   "zpool list",
+			Stdout: readTestdata(t, "zpool-list.txt"),
+		}, {Tool: "zfs list", Stdout: readTestdata(t, "zfs-list.txt")},
 	}}
 }
 

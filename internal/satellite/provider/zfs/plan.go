@@ -11,7 +11,9 @@ import (
 )
 
 // Plan creates or grows the volume. It never shrinks a volume.
-func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) Plan(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	if err := checkBacking(pool); err != nil {
 		return nil, err
 	}
@@ -28,7 +30,8 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 		return nil, err
 	}
 	if have.Notes[noteLocked] != "" {
-		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "ZFS volume %s has no device", dataset(pool, want)).
+		return nil, apierror.New(v1.FailStoragePoolConfigurationError, "ZFS volume %s has no device",
+			dataset(pool, want)).
 			Because("its encryption key is not loaded").
 			Fix("Run zfs load-key -r %s.", pool.Backing).Ref("StorPool", pool.Name)
 	}
@@ -43,15 +46,19 @@ func (*Provider) Plan(pool provider.Pool, state provider.PoolState, want provide
 		block = defaultBlock
 	}
 	size := roundUp(want.SizeKiB<<10, block)
-	if err := checkSpace(pool, state, want, (footprint(size, block)-footprint(have.SizeKiB<<10, block))>>10); err != nil {
+	if err := checkSpace(pool, state, want,
+		(footprint(size, block)-footprint(have.SizeKiB<<10, block))>>10); err != nil {
 		return nil, err
 	}
-	return []provider.Step{step(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB", dataset(pool, want), size>>10),
+	return []provider.Step{step(provider.EffectModify, fmt.Sprintf("grow volume %s to %d KiB",
+		dataset(pool, want), size>>10),
 		"zfs", "set", fmt.Sprintf("volsize=%d", size), dataset(pool, want))}, nil
 }
 
 // create creates a volume. props are additional user properties in the form key=value.
-func create(pool provider.Pool, state provider.PoolState, want provider.Volume, props ...string) ([]provider.Step, error) {
+func create(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, props ...string,
+) ([]provider.Step, error) {
 	if state.Err != nil {
 		return nil, state.Err
 	}
@@ -76,7 +83,8 @@ func create(pool provider.Pool, state provider.PoolState, want provider.Volume, 
 		args, noun = append(args, "-s"), "thin volume"
 	}
 	args = append(append(args, opts.Args()...), "-V", strconv.FormatInt(size, 10), dataset(pool, want))
-	createStep := step(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB", noun, dataset(pool, want), size>>10), args...)
+	createStep := step(provider.EffectCreate, fmt.Sprintf("create %s %s of %d KiB",
+		noun, dataset(pool, want), size>>10), args...)
 	// zfs exits before udev has created the device link, which the next layer opens.
 	waitStep := settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),
 		"--exit-if-exists=/dev/zvol/"+dataset(pool, want))
@@ -110,7 +118,8 @@ func checkSpace(pool provider.Pool, state provider.PoolState, want provider.Volu
 	if pool.Kind == v1.ProviderKindZfsThin || needKiB <= state.Space.FreeKiB {
 		return nil
 	}
-	return apierror.New(v1.FailNotEnoughFreeSpace, "storage pool %s does not have enough space for volume %s", pool.Name, want.Name).
+	return apierror.New(v1.FailNotEnoughFreeSpace, "storage pool %s does not have enough space for volume %s",
+		pool.Name, want.Name).
 		Because("dataset %s has %d KiB available, but %d KiB are needed", pool.Backing, state.Space.FreeKiB, needKiB).
 		Fix("Add disks with zpool add, delete volumes or snapshots from this pool, or use another pool.").
 		Ref("StorPool", pool.Name)
@@ -118,7 +127,9 @@ func checkSpace(pool provider.Pool, state provider.PoolState, want provider.Volu
 
 // PlanDelete destroys the zvol, but never the snapshots and clones that depend on it, because they hold user
 // data. A zvol with dependents is set aside or kept.
-func (*Provider) PlanDelete(pool provider.Pool, want provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanDelete(
+	pool provider.Pool, want provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	if err := checkBacking(pool); err != nil {
 		return nil, err
 	}

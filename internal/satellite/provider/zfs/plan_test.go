@@ -28,8 +28,16 @@ func TestPlan(t *testing.T) {
 		{name: "new thick volume", pool: thick(), want: vol("new_00000", uuidA, 10241)},
 		{name: "new thin volume", pool: thin(), want: vol("new_00000", uuidA, 10241)},
 		{name: "options", pool: thin(key, "-b 64k -o compression=lz4"), want: vol("new_00000", uuidA, 10241)},
-		{name: "volume options override pool options", pool: thin(key, "-b 64k"), want: vol("new_00000", uuidA, 10241, key, "-o volblocksize=1M")},
-		{name: "attached option values", pool: thin(), want: vol("new_00000", uuidA, 10241, key, "-ovolblocksize=128K -ocompression=off")},
+		{
+			name: "volume options override pool options",
+			pool: thin(key, "-b 64k"),
+			want: vol("new_00000", uuidA, 10241, key, "-o volblocksize=1M"),
+		},
+		{
+			name: "attached option values",
+			pool: thin(),
+			want: vol("new_00000", uuidA, 10241, key, "-ovolblocksize=128K -ocompression=off"),
+		},
 		{name: "exists", pool: thick(), want: vol("db_00000", uuidA, 131072)},
 		{name: "larger than requested", pool: thick(), want: vol("db_00000", uuidA, 1)},
 		{name: "grow, rounded to the volume's block size", pool: thick(), want: vol("db_00000", uuidA, 131073)},
@@ -53,7 +61,8 @@ func TestPlan(t *testing.T) {
 		{name: "options with an unterminated quote", pool: thin(key, "'"), want: vol("new_00000", uuidA, 1)},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(zfs.New().Plan(tc.pool, obs.Pools[tc.pool.Name], tc.want, findDevice(obs, tc.pool.Name, tc.want.Name))))
+		b.WriteString(plantest.Show(zfs.New().Plan(tc.pool, obs.Pools[tc.pool.Name], tc.want,
+			findDevice(obs, tc.pool.Name, tc.want.Name))))
 	}
 	plantest.Golden(t, "plan", b.String())
 }
@@ -95,8 +104,16 @@ func TestPlanDelete(t *testing.T) {
 		{name: "already deleted", pool: thick(), want: vol("new_00000", uuidA, 0)},
 		{name: "exists", pool: thick(), want: vol("db_00000", uuidA, 0)},
 		{name: "snapshots and clones", pool: thick(), want: vol("v0", uuidA, 0)},
-		{name: "snapshots and clones, strategy Delete", pool: thick(zfs.KeyDeleteStrategy, "Delete"), want: vol("v0", uuidA, 0)},
-		{name: "the definition's strategy takes precedence", pool: thick(zfs.KeyDeleteStrategy, "Delete"), want: vol("v0", uuidA, 0, zfs.KeyDeleteStrategy, "Rename")},
+		{
+			name: "snapshots and clones, strategy Delete",
+			pool: thick(zfs.KeyDeleteStrategy, "Delete"),
+			want: vol("v0", uuidA, 0),
+		},
+		{
+			name: "the definition's strategy takes precedence",
+			pool: thick(zfs.KeyDeleteStrategy, "Delete"),
+			want: vol("v0", uuidA, 0, zfs.KeyDeleteStrategy, "Rename"),
+		},
 		{name: "foreign without property", pool: thick(), want: vol("plain", uuidA, 0)},
 		{name: "foreign UUID", pool: thick(), want: vol("db_00000", uuidC, 0)},
 		{name: "inherited UUID", pool: thin(), want: vol("inherits", uuidC, 0)},
@@ -104,14 +121,16 @@ func TestPlanDelete(t *testing.T) {
 		{name: "no UUID", pool: thick(), want: vol("plain", "", 0)},
 	} {
 		fmt.Fprintf(&b, "== %s\n", tc.name)
-		b.WriteString(plantest.Show(zfs.New().PlanDelete(tc.pool, tc.want, findDevice(obs, tc.pool.Name, tc.want.Name))))
+		b.WriteString(plantest.Show(zfs.New().
+			PlanDelete(tc.pool, tc.want, findDevice(obs, tc.pool.Name, tc.want.Name))))
 	}
 	plantest.Golden(t, "delete", b.String())
 }
 
 func TestPoolGranularity(t *testing.T) {
 	for line, want := range map[string]int64{"": 16, "-b 8K": 8, "-o volblocksize=131072": 128} {
-		if got := scan(t, recordedHost(t), thin(zfs.KeyCreateOptions, line)).Pools["slim"].Space.GranularityKiB; got != want {
+		if got := scan(t, recordedHost(t), thin(zfs.KeyCreateOptions, line)).
+			Pools["slim"].Space.GranularityKiB; got != want {
 			t.Errorf("%q: granularity %d KiB, want %d", line, got, want)
 		}
 	}
@@ -123,7 +142,10 @@ func TestPoolGranularity(t *testing.T) {
 func TestExplain(t *testing.T) {
 	var b strings.Builder
 	for stderr := range strings.SplitSeq(readTestdata(t, "complaints.txt"), "\n--\n") {
-		err := zfs.New().Explain(hostio.Command("zfs", "create", "x"), hostio.Result{ExitCode: 1, Stderr: []byte(stderr)})
+		err := zfs.New().Explain(hostio.Command("zfs", "create", "x"), hostio.Result{
+			ExitCode: 1,
+			Stderr:   []byte(stderr),
+		})
 		fmt.Fprintf(&b, "== %s\n", strings.TrimSpace(stderr))
 		if err == nil {
 			b.WriteString("unknown\n")
@@ -149,7 +171,12 @@ func TestPropertyKey(t *testing.T) {
 func TestDevicePool(t *testing.T) {
 	disks := []provider.BlockDevice{{Path: "/dev/vdb", SizeBytes: 1 << 31}, {Path: "/dev/vdc", SizeBytes: 1 << 31}}
 	pool := func(name string, zpool ...string) provider.DevicePool {
-		return provider.DevicePool{Kind: v1.ProviderKindZfs, Name: name, Devices: disks, Args: provider.DevicePoolArgs{Zpool: zpool}}
+		return provider.DevicePool{
+			Kind:    v1.ProviderKindZfs,
+			Name:    name,
+			Devices: disks,
+			Args:    provider.DevicePoolArgs{Zpool: zpool},
+		}
 	}
 	lvmArgs := pool("tank")
 	lvmArgs.Args.VG = []string{"-s", "8m"}
@@ -160,7 +187,10 @@ func TestDevicePool(t *testing.T) {
 		have provider.DevicePoolState
 	}{
 		{name: "plain", want: pool("tank")},
-		{name: "mirror with options", want: pool("tank", "-o", "ashift=12", "mirror", "-O", "compression=lz4", "-m", "/tank")},
+		{
+			name: "mirror with options",
+			want: pool("tank", "-o", "ashift=12", "mirror", "-O", "compression=lz4", "-m", "/tank"),
+		},
 		{name: "raidz with mount point as property", want: pool("tank", "raidz2", "-O", "mountpoint=legacy")},
 		{name: "done", want: pool("tank"), have: provider.DevicePoolState{Exists: true, Owned: true}},
 		{name: "foreign", want: pool("tank"), have: provider.DevicePoolState{Exists: true}},
@@ -181,21 +211,32 @@ func TestDevicePool(t *testing.T) {
 }
 
 func TestScanDevicePool(t *testing.T) {
-	vdevs := "tank\t1.88G\t21.5M\t1.85G\t-\t-\t0%\t1%\t1.00x\tONLINE\t-\n\tmirror-0\t1.88G\t21.5M\n\t/dev/vdb1\t-\t-\n\t/dev/vdc1\t-\t-\n"
+	vdevs := "tank\t1.88G\t21.5M\t1.85G\t-\t-\t0%\t1%\t1.00x\tONLINE\t-\n\tmirror-0\t1.88G\t21.5M\n" +
+		"\t/dev/vdb1\t-\t-\n\t/dev/vdc1\t-\t-\n"
 	for _, tc := range []struct {
 		name      string
 		responses []plantest.Response
 		want      provider.DevicePoolState
 		fails     bool
 	}{
-		{name: "none", responses: []plantest.Response{{Tool: "zpool", Exit: 1, Stderr: "cannot open 'tank': no such pool\n"}}},
-		{name: "unknown", responses: []plantest.Response{{Tool: "zpool", Exit: 1, Stderr: "internal error\n"}}, fails: true},
+		{
+			name:      "none",
+			responses: []plantest.Response{{Tool: "zpool", Exit: 1, Stderr: "cannot open 'tank': no such pool\n"}},
+		},
+		{
+			name:      "unknown",
+			responses: []plantest.Response{{Tool: "zpool", Exit: 1, Stderr: "internal error\n"}},
+			fails:     true,
+		},
 		{name: "owned", responses: []plantest.Response{{Tool: "zpool", Stdout: vdevs}, {Tool: "zfs", Stdout: "tank\n"}},
 			want: provider.DevicePoolState{Exists: true, Owned: true, Devices: []string{"/dev/vdb1", "/dev/vdc1"}}},
 		{name: "foreign", responses: []plantest.Response{{Tool: "zpool", Stdout: vdevs}, {Tool: "zfs", Stdout: "-\n"}},
 			want: provider.DevicePoolState{Exists: true, Devices: []string{"/dev/vdb1", "/dev/vdc1"}}},
 	} {
-		got, err := zfs.New().ScanDevicePool(context.Background(), &plantest.Host{T: t, Responses: tc.responses}, v1.ProviderKindZfs, "tank")
+		got, err := zfs.New().ScanDevicePool(context.Background(), &plantest.Host{
+			T:         t,
+			Responses: tc.responses,
+		}, v1.ProviderKindZfs, "tank")
 		if (err != nil) != tc.fails {
 			t.Errorf("%s: error %v", tc.name, err)
 		}
@@ -210,7 +251,10 @@ func TestScanDevicePool(t *testing.T) {
 func FuzzReports(f *testing.F) {
 	f.Add(readTestdata(f, "zpool-list.txt"), readTestdata(f, "zfs-list.txt"), "db_00000")
 	f.Fuzz(func(t *testing.T, zpool, list, name string) {
-		h := &plantest.Host{T: t, Responses: []plantest.Response{{Tool: "zpool", Stdout: zpool}, {Tool: "zfs", Stdout: list}}}
+		h := &plantest.Host{
+			T:         t,
+			Responses: []plantest.Response{{Tool: "zpool", Stdout: zpool}, {Tool: "zfs", Stdout: list}},
+		}
 		p := zfs.New()
 		obs, err := p.Scan(context.Background(), h, []provider.Pool{thick(), thin()})
 		if err != nil {

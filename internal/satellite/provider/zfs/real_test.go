@@ -68,7 +68,11 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 			t.Error(err)
 		}
 	})
-	dp := provider.DevicePool{Kind: kind, Name: name, Devices: []provider.BlockDevice{{Path: image, SizeBytes: 1 << 30}}}
+	dp := provider.DevicePool{
+		Kind:    kind,
+		Name:    name,
+		Devices: []provider.BlockDevice{{Path: image, SizeBytes: 1 << 30}},
+	}
 	settle(t, h, func() ([]provider.Step, error) {
 		have, err := p.ScanDevicePool(ctx, h, kind, name)
 		if err != nil {
@@ -116,7 +120,8 @@ func testRealLifecycle(t *testing.T, kind v1.ProviderKind) {
 	if steps, err := sweep(); err != nil || len(steps) > 0 {
 		t.Errorf("a volume with a snapshot would be swept: %v, %v", steps, err)
 	}
-	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "destroy", name+"/_deleted_r_00000_"+want.UUID+"@s")); err != nil {
+	if _, err := hostio.RunChecked(ctx, h,
+		hostio.Command("zfs", "destroy", name+"/_deleted_r_00000_"+want.UUID+"@s")); err != nil {
 		t.Fatal(err)
 	}
 	settle(t, h, sweep)
@@ -140,12 +145,14 @@ func testRealSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provide
 			if remove {
 				return p.PlanSnapshotDelete(pool, s, findDevice(obs, "p", s.Name))
 			}
-			return p.PlanSnapshot(pool, obs.Pools["p"], source, findDevice(obs, "p", source.Name), s, findDevice(obs, "p", s.Name))
+			return p.PlanSnapshot(pool, obs.Pools["p"], source, findDevice(obs, "p", source.Name), s,
+				findDevice(obs, "p", s.Name))
 		}
 	}
 	snap := provider.Volume{Name: p.SnapshotName(source.Name, "before-heal-20261121-191500"), UUID: uuid.NewString()}
 	settle(t, h, snapshot(snap, false))
-	r, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "list", "-H", "-t", "snapshot", "-o", "name,holdfast:uuid", "-r", pool.Backing))
+	r, err := hostio.RunChecked(ctx, h,
+		hostio.Command("zfs", "list", "-H", "-t", "snapshot", "-o", "name,holdfast:uuid", "-r", pool.Backing))
 	if err != nil || strings.TrimSpace(string(r.Stdout)) != pool.Backing+"/"+snap.Name+"\t"+snap.UUID {
 		t.Errorf("unexpected snapshot list %q, %v", r.Stdout, err)
 	}
@@ -154,13 +161,15 @@ func testRealSnapshot(t *testing.T, h hostio.Host, p *zfs.Provider, pool provide
 	}
 	settle(t, h, snapshot(snap, true))
 	foreign := provider.Volume{Name: p.SnapshotName(source.Name, "foreign"), UUID: source.UUID}
-	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "snapshot", pool.Backing+"/"+foreign.Name)); err != nil {
+	if _, err := hostio.RunChecked(ctx, h,
+		hostio.Command("zfs", "snapshot", pool.Backing+"/"+foreign.Name)); err != nil {
 		t.Fatal(err)
 	}
 	if steps, err := snapshot(foreign, true)(); err == nil {
 		t.Errorf("a foreign snapshot would be removed: %v", steps)
 	}
-	if _, err := hostio.RunChecked(ctx, h, hostio.Command("zfs", "destroy", pool.Backing+"/"+foreign.Name)); err != nil {
+	if _, err := hostio.RunChecked(ctx, h,
+		hostio.Command("zfs", "destroy", pool.Backing+"/"+foreign.Name)); err != nil {
 		t.Fatal(err)
 	}
 }

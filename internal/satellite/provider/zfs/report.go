@@ -47,9 +47,18 @@ func parsePools(out []byte) ([]poolRow, error) {
 // skips.
 func parseList(out []byte) (rows []row, malformed []string, err error) {
 	malformed, err = forEachLine(out, 10, func(f []string) {
-		rows = append(rows, row{name: f[0], kind: f[1],
-			used: parseNumber(f[2]), available: parseNumber(f[3]), volsize: parseNumber(f[4]), blockSize: parseNumber(f[5]),
-			origin: emptyIfDash(f[6]), locked: f[7] == "unavailable", uuid: emptyIfDash(f[8]), aside: emptyIfDash(f[9])})
+		rows = append(rows, row{
+			name:      f[0],
+			kind:      f[1],
+			used:      parseNumber(f[2]),
+			available: parseNumber(f[3]),
+			volsize:   parseNumber(f[4]),
+			blockSize: parseNumber(f[5]),
+			origin:    emptyIfDash(f[6]),
+			locked:    f[7] == "unavailable",
+			uuid:      emptyIfDash(f[8]),
+			aside:     emptyIfDash(f[9]),
+		})
 	})
 	return rows, malformed, err
 }

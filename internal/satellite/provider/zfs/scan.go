@@ -72,7 +72,9 @@ func readState(ctx context.Context, h hostio.Host, pools []provider.Pool) (scanR
 	for _, p := range pools {
 		zpools[zpoolOf(p)] = true
 	}
-	r, err := h.Run(ctx, hostio.Command(append([]string{"zpool", "list", "-H", "-p", "-o", poolFields}, slices.Sorted(maps.Keys(zpools))...)...))
+	r, err := h.Run(ctx,
+		hostio.Command(append([]string{"zpool", "list", "-H", "-p", "-o", poolFields},
+			slices.Sorted(maps.Keys(zpools))...)...))
 	if err != nil {
 		return f, fmt.Errorf("cannot list ZFS pools: %w", err)
 	}
@@ -97,7 +99,8 @@ func readState(ctx context.Context, h hostio.Host, pools []provider.Pool) (scanR
 
 // readDatasets lists the datasets, their volumes and the snapshots of those volumes.
 func (f *scanResult) readDatasets(ctx context.Context, h hostio.Host, names []string) error {
-	c := hostio.Command(append([]string{"zfs", "list", "-H", "-p", "-r", "-d", "2", "-t", "filesystem,volume,snapshot", "-o", listFields}, names...)...)
+	c := hostio.Command(append([]string{"zfs", "list", "-H", "-p", "-r", "-d", "2", "-t", "filesystem,volume,snapshot",
+		"-o", listFields}, names...)...)
 	r, err := h.Run(ctx, c)
 	if err != nil {
 		return fmt.Errorf("cannot list ZFS datasets: %w", err)
@@ -153,7 +156,9 @@ func onlyMissingDatasets(stderr []byte) bool {
 }
 
 func errorText(stderr []byte) string {
-	return strings.Join(strings.FieldsFunc(strings.TrimSpace(string(stderr)), func(r rune) bool { return r == '\n' }), "; ")
+	return strings.Join(strings.FieldsFunc(strings.TrimSpace(string(stderr)), func(r rune) bool {
+		return r == '\n'
+	}), "; ")
 }
 
 // Keys of the notes on an observed volume.
@@ -284,7 +289,8 @@ func (f scanResult) malformedIn(p provider.Pool) string {
 
 func checkPool(p provider.Pool, f scanResult) error {
 	z, found := f.pools[zpoolOf(p)]
-	e := apierror.New(v1.FailStoragePoolConfigurationError, "cannot use ZFS dataset %s of storage pool %s", p.Backing, p.Name).
+	e := apierror.New(v1.FailStoragePoolConfigurationError, "cannot use ZFS dataset %s of storage pool %s",
+		p.Backing, p.Name).
 		Ref("StorPool", p.Name)
 	switch {
 	case !found && f.zpoolErrors == "":
@@ -292,7 +298,8 @@ func checkPool(p provider.Pool, f scanResult) error {
 		fallthrough
 	case !found:
 		return e.Because("%s", f.zpoolErrors).
-			Fix("Attach the disks and run zpool import %s, create the pool, or correct StorDriver/StorPoolName.", zpoolOf(p))
+			Fix("Attach the disks and run zpool import %s, create the pool, or correct StorDriver/StorPoolName.",
+				zpoolOf(p))
 	case z.health == "SUSPENDED":
 		return e.Because("the pool is SUSPENDED, so I/O blocks until its disks return").
 			Fix("Reattach the disks and run zpool clear %s.", z.name)

@@ -27,7 +27,11 @@ func TestScan(t *testing.T) {
 func TestScanWithoutPoolsRunsNoCommands(t *testing.T) {
 	h := &plantest.Host{T: t}
 	scan(t, h)
-	scan(t, h, provider.Pool{Name: "p", Kind: v1.ProviderKindZfs, Backing: "tank//x"}, provider.Pool{Name: "q", Kind: v1.ProviderKindZfs, Backing: "-o"})
+	scan(t, h, provider.Pool{
+		Name:    "p",
+		Kind:    v1.ProviderKindZfs,
+		Backing: "tank//x",
+	}, provider.Pool{Name: "q", Kind: v1.ProviderKindZfs, Backing: "-o"})
 	if len(h.Commands) != 0 {
 		t.Errorf("ran %q, want no commands", h.Commands)
 	}
@@ -47,7 +51,8 @@ func TestScanUnknown(t *testing.T) {
 	} {
 		h := recordedHost(t)
 		change(h)
-		if obs, err := zfs.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil || obs.Devices != nil {
+		if obs, err := zfs.New().Scan(context.Background(), h, []provider.Pool{thick()}); err == nil ||
+			obs.Devices != nil {
 			t.Errorf("%s: error %v, devices %v", name, err, obs.Devices)
 		}
 	}
@@ -95,7 +100,11 @@ func TestScanPoolErrors(t *testing.T) {
 		wantCommands int
 	}{
 		{"no such pool", func(h *plantest.Host) {
-			h.Responses[0] = plantest.Response{Tool: "zpool list", Exit: 1, Stderr: "cannot open 'tank': no such pool\n"}
+			h.Responses[0] = plantest.Response{
+				Tool:   "zpool list",
+				Exit:   1,
+				Stderr: "cannot open 'tank': no such pool\n",
+			}
 		}, 1},
 		{"suspended", func(h *plantest.Host) {
 			h.Responses[0].Stdout = strings.Replace(h.Responses[0].Stdout, "ONLINE", "SUSPENDED", 1)
@@ -103,12 +112,19 @@ func TestScanPoolErrors(t *testing.T) {
 		{"faulted", func(h *plantest.Host) {
 			h.Responses[0].Stdout = strings.Replace(h.Responses[0].Stdout, "ONLINE", "FAULTED", 1)
 		}, 1},
-		{"read-only", func(h *plantest.Host) { h.Responses[0].Stdout = strings.Replace(h.Responses[0].Stdout, "off", "on", 1) }, 2},
+		{"read-only", func(h *plantest.Host) {
+			h.Responses[0].Stdout = strings.Replace(h.Responses[0].Stdout, "off", "on", 1)
+		}, 2},
 		{"no such dataset", func(h *plantest.Host) {
-			h.Responses[1] = plantest.Response{Tool: "zfs list", Exit: 1, Stderr: "cannot open 'tank/home': dataset does not exist\n"}
+			h.Responses[1] = plantest.Response{
+				Tool:   "zfs list",
+				Exit:   1,
+				Stderr: "cannot open 'tank/home': dataset does not exist\n",
+			}
 		}, 2},
 		{"dataset is a volume", func(h *plantest.Host) {
-			h.Responses[1].Stdout = strings.Replace(h.Responses[1].Stdout, "tank/home\tfilesystem", "tank/home\tvolume", 1)
+			h.Responses[1].Stdout = strings.Replace(h.Responses[1].Stdout, "tank/home\tfilesystem",
+				"tank/home\tvolume", 1)
 		}, 2},
 		{"degraded pool is usable", func(h *plantest.Host) {
 			h.Responses[0].Stdout = strings.Replace(h.Responses[0].Stdout, "ONLINE", "DEGRADED", 1)

@@ -29,7 +29,12 @@ const noteCarrier = "carrier"
 func carrierOf(snap provider.Volume) provider.Volume {
 	volume, _, _ := strings.Cut(snap.Name, "@")
 	uuid := carrierUUIDPrefix + snap.UUID
-	return provider.Volume{UUID: uuid, Name: carrierPrefix + volume + "_" + uuid, SizeKiB: snap.SizeKiB, Props: snap.Props}
+	return provider.Volume{
+		UUID:    uuid,
+		Name:    carrierPrefix + volume + "_" + uuid,
+		SizeKiB: snap.SizeKiB,
+		Props:   snap.Props,
+	}
 }
 
 // carriedSnapshot reports whether a volume is a carrier, and returns its snapshot. The snapshot's
@@ -79,18 +84,25 @@ func (*Provider) PlanRead(pool provider.Pool, snap provider.Volume, have *provid
 	name := pool.Backing + "/" + have.Name
 	volume, _, _ := strings.Cut(name, "@")
 	path := "/dev/zvol/" + name
-	return provider.Access{Path: path,
+	return provider.Access{
+		Path: path,
 		Open: []provider.Step{
-			step(provider.EffectAttach, fmt.Sprintf("expose the snapshots of %s as devices", volume), "zfs", "set", "snapdev=visible", volume),
+			step(provider.EffectAttach, fmt.Sprintf("expose the snapshots of %s as devices", volume), "zfs", "set",
+				"snapdev=visible", volume),
 			settle(provider.EffectAttach, fmt.Sprintf("wait for the device of %s", name), "--exit-if-exists="+path),
 		},
-		Close: []provider.Step{step(provider.EffectDetach, fmt.Sprintf("hide the snapshots of %s again", volume), "zfs", "inherit", "snapdev", volume)},
+		Close: []provider.Step{
+			step(provider.EffectDetach, fmt.Sprintf("hide the snapshots of %s again", volume), "zfs", "inherit",
+				"snapdev", volume),
+		},
 	}, nil
 }
 
 // PlanReceive creates the carrier, a thin volume that reads as zeros, and takes the snapshot after all data
 // has been written.
-func (*Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed) (provider.Access, error) {
+func (*Provider) PlanReceive(
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed,
+) (provider.Access, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return provider.Access{}, err
 	}
@@ -100,8 +112,13 @@ func (*Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap 
 	if err := checkSnapshot(pool, carrierSnap); err != nil {
 		return provider.Access{}, err
 	}
-	access := provider.Access{Path: "/dev/zvol/" + dataset(pool, carrier), Close: []provider.Step{
-		step(provider.EffectCreate, fmt.Sprintf("save the received data as snapshot %s", dataset(pool, carrierSnap)), "zfs", "snapshot", "-o", propUUID+"="+snap.UUID, dataset(pool, carrierSnap))}}
+	access := provider.Access{
+		Path: "/dev/zvol/" + dataset(pool, carrier),
+		Close: []provider.Step{
+			step(provider.EffectCreate, fmt.Sprintf("save the received data as snapshot %s",
+				dataset(pool, carrierSnap)), "zfs", "snapshot", "-o", propUUID+"="+snap.UUID,
+				dataset(pool, carrierSnap))},
+	}
 	if have == nil {
 		pool.Kind = v1.ProviderKindZfsThin // A snapshot only needs space for its data.
 		var err error
@@ -119,7 +136,10 @@ func (*Provider) PlanReceive(pool provider.Pool, state provider.PoolState, snap 
 
 // PlanReceiveIncremental creates the carrier as a clone of an earlier snapshot. The space of that snapshot
 // stays in use until both are deleted.
-func (p *Provider) PlanReceiveIncremental(pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume, haveBase *provider.Observed) (provider.Access, error) {
+func (p *Provider) PlanReceiveIncremental(
+	pool provider.Pool, state provider.PoolState, snap provider.Volume, have *provider.Observed, base provider.Volume,
+	haveBase *provider.Observed,
+) (provider.Access, error) {
 	access, err := p.PlanReceive(pool, state, snap, have)
 	if err != nil || have != nil {
 		return access, err
@@ -139,7 +159,8 @@ func releaseCarrier(pool provider.Pool, snap provider.Volume, have *provider.Obs
 		return nil
 	}
 	volume, _, _ := strings.Cut(snap.Name, "@")
-	s := step(provider.EffectModify, fmt.Sprintf("mark volume %s/%s, which exists only for the snapshot, for removal", pool.Backing, carrier),
+	s := step(provider.EffectModify, fmt.Sprintf("mark volume %s/%s, which exists only for the snapshot, for removal",
+		pool.Backing, carrier),
 		"zfs", "set", propAside+"="+volume, pool.Backing+"/"+carrier)
 	s.Destructive = true
 	return []provider.Step{s}

@@ -20,7 +20,10 @@ func (*Provider) SnapshotName(volume, snapshot string) string { return volume + 
 
 // PlanSnapshot takes a snapshot of a zvol and gives it its own UUID in place of the UUID that it would
 // inherit.
-func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanSnapshot(
+	pool provider.Pool, state provider.PoolState, source provider.Volume, haveSource *provider.Observed,
+	snap provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return nil, err
 	}
@@ -31,7 +34,8 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 		return nil, checkOwnership(pool, snap, have)
 	}
 	if haveSource == nil {
-		return nil, apierror.New(v1.FailInvalidResourceState, "cannot take a snapshot of ZFS volume %s", dataset(pool, source)).
+		return nil, apierror.New(v1.FailInvalidResourceState, "cannot take a snapshot of ZFS volume %s",
+			dataset(pool, source)).
 			Because("it does not exist").Fix("Wait until the volume has been created, then take the snapshot again.")
 	}
 	if err := checkOwnership(pool, source, haveSource); err != nil {
@@ -45,7 +49,10 @@ func (*Provider) PlanSnapshot(pool provider.Pool, state provider.PoolState, sour
 		return nil, err
 	}
 	args := append([]string{"zfs", "snapshot", "-o", propUUID + "=" + snap.UUID}, opts.Args()...)
-	return []provider.Step{step(provider.EffectCreate, fmt.Sprintf("take snapshot %s", dataset(pool, snap)), append(args, dataset(pool, snap))...)}, nil
+	return []provider.Step{
+		step(provider.EffectCreate, fmt.Sprintf("take snapshot %s", dataset(pool, snap)),
+			append(args, dataset(pool, snap))...),
+	}, nil
 }
 
 // deferSnapshotDestroy makes ZFS destroy a snapshot together with its last clone, and renames the snapshot so
@@ -55,16 +62,25 @@ func deferSnapshotDestroy(name, uuid, clones string) ([]provider.Step, error) {
 	to := volume + "@" + asidePrefix + uuid
 	if len(to) > maxDataset {
 		return nil, apierror.New(v1.FailInUse, "cannot remove ZFS snapshot %s", name).
-			Because("it has clones (%s) and cannot be renamed, because the new name would be longer than %d characters", clones, maxDataset).Fix("Delete the clones first.")
+			Because("it has clones (%s) and cannot be renamed, because the new name would be longer than %d characters",
+				clones, maxDataset).Fix("Delete the clones first.")
 	}
-	destroy := step(provider.EffectDestroy, fmt.Sprintf("remove snapshot %s as soon as its clones have been deleted: %s", name, clones), "zfs", "destroy", "-d", name)
+	destroy := step(provider.EffectDestroy,
+		fmt.Sprintf("remove snapshot %s as soon as its clones have been deleted: %s", name, clones), "zfs",
+		"destroy", "-d", name)
 	destroy.Destructive = true
-	return []provider.Step{destroy, step(provider.EffectModify, fmt.Sprintf("release the name of snapshot '%s'", snap), "zfs", "rename", name, to)}, nil
+	return []provider.Step{
+		destroy, step(provider.EffectModify, fmt.Sprintf("release the name of snapshot '%s'", snap), "zfs",
+			"rename", name, to),
+	}, nil
 }
 
 // PlanRestore creates a clone of a snapshot. The blocks that they share stay allocated until both are
 // deleted, in either order.
-func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume, haveSnap *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanRestore(
+	pool provider.Pool, state provider.PoolState, want provider.Volume, have *provider.Observed, snap provider.Volume,
+	haveSnap *provider.Observed,
+) ([]provider.Step, error) {
 	if err := checkSnapshot(pool, snap); err != nil {
 		return nil, err
 	}
@@ -76,7 +92,8 @@ func (*Provider) PlanRestore(pool provider.Pool, state provider.PoolState, want 
 	}
 	if haveSnap == nil {
 		return nil, apierror.New(v1.FailNotFoundSnapshot, "cannot create ZFS volume %s", dataset(pool, want)).
-			Because("its source snapshot %s does not exist", dataset(pool, snap)).Fix("Make the storage available again, or delete the resource on this node.")
+			Because("its source snapshot %s does not exist", dataset(pool, snap)).
+			Fix("Make the storage available again, or delete the resource on this node.")
 	}
 	if err := checkComplete(pool, snap, haveSnap); err != nil {
 		return nil, err
@@ -99,13 +116,17 @@ func clone(pool provider.Pool, want provider.Volume, snap *provider.Observed, op
 	args := append([]string{"zfs", "clone", "-o", propUUID + "=" + want.UUID}, options...)
 	from := pool.Backing + "/" + snap.Name
 	return []provider.Step{
-		step(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s", dataset(pool, want), from), append(args, from, dataset(pool, want))...),
-		settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)), "--exit-if-exists=/dev/zvol/"+dataset(pool, want)),
+		step(provider.EffectCreate, fmt.Sprintf("create volume %s from snapshot %s", dataset(pool, want), from),
+			append(args, from, dataset(pool, want))...),
+		settle(provider.EffectCreate, fmt.Sprintf("wait for the device of %s", dataset(pool, want)),
+			"--exit-if-exists=/dev/zvol/"+dataset(pool, want)),
 	}
 }
 
 // PlanSnapshotDelete destroys the snapshot, but never anything that depends on it.
-func (*Provider) PlanSnapshotDelete(pool provider.Pool, snap provider.Volume, have *provider.Observed) ([]provider.Step, error) {
+func (*Provider) PlanSnapshotDelete(
+	pool provider.Pool, snap provider.Volume, have *provider.Observed,
+) ([]provider.Step, error) {
 	if err := checkSnapshot(pool, snap); err != nil || have == nil {
 		return nil, err
 	}
@@ -131,7 +152,8 @@ func checkSnapshot(pool provider.Pool, snap provider.Volume) error {
 		return err
 	}
 	volume, name, hasAt := strings.Cut(snap.Name, "@")
-	if reason := invalidComponentReason(name); !hasAt || reason != "" || len(pool.Backing)+1+len(snap.Name) > maxDataset {
+	if reason := invalidComponentReason(name); !hasAt || reason != "" ||
+		len(pool.Backing)+1+len(snap.Name) > maxDataset {
 		if reason == "" {
 			reason = "its full name is longer than 255 characters or contains no '@'"
 		}
@@ -156,7 +178,8 @@ func snapshotsOf(p provider.Pool, r row, f scanResult) map[string]provider.Obser
 		case "":
 			o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it has no property "+propUUID, "true"
 		case r.uuid:
-			o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it inherits the property "+propUUID+" from its volume", "true"
+			o.Notes[noteForeign], o.Notes[provider.NoteUntagged] = "it inherits the property "+propUUID+
+				" from its volume", "true"
 		default:
 			o.UUID = s.uuid
 		}

@@ -13,7 +13,8 @@ func takeOverSteps(pool provider.Pool, want provider.Volume, takeOver bool) []pr
 		return nil
 	}
 	name := dataset(pool, want)
-	tag := step(provider.EffectModify, fmt.Sprintf("take over %s from LINSTOR", name), "zfs", "set", propUUID+"="+want.UUID, name)
+	tag := step(provider.EffectModify, fmt.Sprintf("take over %s from LINSTOR", name), "zfs", "set",
+		propUUID+"="+want.UUID, name)
 	tag.Bookkeeping = true
 	return []provider.Step{tag}
 }

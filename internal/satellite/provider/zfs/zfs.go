@@ -43,7 +43,13 @@ func (*Provider) Kinds() []provider.Kind {
 	argv := []string{"zfs", "version"}
 	tools := []provider.Tool{
 		{Name: "zfs", Argv: argv, Version: regexp.MustCompile(`(?m)^zfs-(\d+\.\d+\.\d+)`), Package: "zfsutils-linux"},
-		{Name: "zfs-kmod", Argv: argv, Version: regexp.MustCompile(`(?m)^zfs-kmod-(\d+\.\d+\.\d+)`), Package: "zfsutils-linux", Module: "zfs"},
+		{
+			Name:    "zfs-kmod",
+			Argv:    argv,
+			Version: regexp.MustCompile(`(?m)^zfs-kmod-(\d+\.\d+\.\d+)`),
+			Package: "zfsutils-linux",
+			Module:  "zfs",
+		},
 	}
 	return []provider.Kind{{Kind: v1.ProviderKindZfs, Tools: tools}, {Kind: v1.ProviderKindZfsThin, Tools: tools}}
 }

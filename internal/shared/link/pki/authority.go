@@ -41,10 +41,16 @@ func NewAuthority(now time.Time) (Authority, error) {
 	if err != nil {
 		return Authority{}, err
 	}
-	tmpl := &x509.Certificate{Subject: pkix.Name{CommonName: "Holdfast cluster"}, IsCA: true, BasicConstraintsValid: true,
-		MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign, NotBefore: now.Add(-backdate),
+	tmpl := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: "Holdfast cluster"},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign,
+		NotBefore:             now.Add(-backdate),
 		// This date means "never expires". A new CA certificate could not be distributed to offline nodes.
-		NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)}
+		NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
+	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {
 		return Authority{}, fmt.Errorf("create the cluster's certificate authority: %w", err)

@@ -65,9 +65,14 @@ func ReadToken(text string) (Token, error) {
 	encoded, ok := strings.CutPrefix(strings.ToLower(strings.TrimSpace(text)), tokenPrefix)
 	data, err := tokenEncoding.DecodeString(encoded)
 	if !ok || err != nil || len(data) != 36 {
-		return Token{}, errors.New("the join token is incomplete; copy all of it, including the " + tokenPrefix + " prefix")
+		return Token{}, errors.New("the join token is incomplete; copy all of it, including the " +
+			tokenPrefix + " prefix")
 	}
-	return Token{Cluster: hex.EncodeToString(data[:16]), until: binary.BigEndian.Uint32(data[16:20]), secret: data[20:]}, nil
+	return Token{
+		Cluster: hex.EncodeToString(data[:16]),
+		until:   binary.BigEndian.Uint32(data[16:20]),
+		secret:  data[20:],
+	}, nil
 }
 
 // CandidateCertificate creates the self-signed certificate (DER) that a satellite presents while it belongs
@@ -79,7 +84,8 @@ func CandidateCertificate(key *ecdsa.PrivateKey, t *Token, now time.Time) ([]byt
 		if err != nil {
 			return nil, err
 		}
-		name = roleName(roleCandidate, strconv.FormatUint(uint64(t.until), 10), hex.EncodeToString(mac(t.secret, identity)))
+		name = roleName(roleCandidate, strconv.FormatUint(uint64(t.until), 10),
+			hex.EncodeToString(mac(t.secret, identity)))
 	}
 	tmpl := &x509.Certificate{URIs: []*url.URL{name}, NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}

@@ -54,7 +54,8 @@ func sanitize(external string) string {
 		out = "rsc" + out
 	}
 	// If the only letters are near the end, a suffix could replace them.
-	if cut := out[:min(len(out), resourceSyntax.max-len("_")-len(strconv.Itoa(maxCounter)))]; !strings.ContainsFunc(cut, isLetter) {
+	if cut := out[:min(len(out), resourceSyntax.max-len("_")-len(strconv.Itoa(maxCounter)))]; !strings.ContainsFunc(cut,
+		isLetter) {
 		out = "rsc" + out
 	}
 	return out[:min(len(out), resourceSyntax.max)]

@@ -13,8 +13,9 @@ const (
 	minHostName  = 2
 	maxHostName  = 255
 	maxHostLabel = 63
-	hostRule     = "2 to 255 letters, digits, '-' and '.' that form a valid host name: each label has 1 to 63 characters and neither starts nor ends with '-'"
-	maxFilePath  = 1024
+	hostRule     = "2 to 255 letters, digits, '-' and '.' that form a valid host name: " +
+		"each label has 1 to 63 characters and neither starts nor ends with '-'"
+	maxFilePath = 1024
 )
 
 // CheckNode validates the name of a node.

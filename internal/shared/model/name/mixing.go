@@ -38,18 +38,22 @@ func CheckMix(kinds []v1.ProviderKind, allowed, capable bool) *apierror.Error {
 		for _, b := range kinds[i+1:] {
 			m := Mix(a, b)
 			enabled := allowed && capable
-			if m == MixFree || m == MixAllowed && enabled {
+			if m == MixFree || (m == MixAllowed && enabled) {
 				continue
 			}
-			f := apierror.New(v1.FailStoragePoolMixingNotAllowed, "Replicas of one resource cannot be placed on both %s and %s.", a, b)
+			f := apierror.New(v1.FailStoragePoolMixingNotAllowed,
+				"Replicas of one resource cannot be placed on both %s and %s.", a, b)
 			switch {
 			case m == MixNever:
-				return f.Because("the two providers lay out data differently").Fix("Use storage pools of one kind, such as %s.", a)
+				return f.Because("the two providers lay out data differently").
+					Fix("Use storage pools of one kind, such as %s.", a)
 			case !allowed:
 				return f.Because("property 'AllowMixingStoragePoolDriver' is not true").
-					Fix("Use storage pools of one kind, or set the property on the resource definition, its group or the controller.")
+					Fix("Use storage pools of one kind, or set the property on the resource definition, " +
+						"its group or the controller.")
 			}
-			return f.Because("the DRBD version on a node does not support mixing them").Fix("Use DRBD 9.1.18 or a later 9.1 release, or 9.2.7 or later, on every node.")
+			return f.Because("the DRBD version on a node does not support mixing them").
+				Fix("Use DRBD 9.1.18 or a later 9.1 release, or 9.2.7 or later, on every node.")
 		}
 	}
 	return nil

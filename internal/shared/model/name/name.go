@@ -29,18 +29,51 @@ const MaxSnapshot = 48
 var (
 	resourceSyntax = syntax{code: v1.FailInvalidResourceName, kind: "resource name", field: "name", min: 2, max: 48,
 		firstChars: "_", otherChars: "_-", reserved: []string{"all", "proxy"}, example: "web-data"}
-	groupSyntax = syntax{code: v1.FailInvalidResourceGroupName, kind: "resource group name", field: "name", min: 2, max: 48,
-		firstChars: "_", otherChars: "_-", example: "fast-group"}
-	snapshotSyntax = syntax{code: v1.FailInvalidSnapshotName, kind: "snapshot name", field: "name", min: 2, max: MaxSnapshot,
-		firstChars: "_", otherChars: "_-", example: "before-upgrade"}
+	groupSyntax = syntax{
+		code:       v1.FailInvalidResourceGroupName,
+		kind:       "resource group name",
+		field:      "name",
+		min:        2,
+		max:        48,
+		firstChars: "_",
+		otherChars: "_-",
+		example:    "fast-group",
+	}
+	snapshotSyntax = syntax{
+		code:       v1.FailInvalidSnapshotName,
+		kind:       "snapshot name",
+		field:      "name",
+		min:        2,
+		max:        MaxSnapshot,
+		firstChars: "_",
+		otherChars: "_-",
+		example:    "before-upgrade",
+	}
 	keyValueSyntax = syntax{code: v1.FailInvalidKVSName, kind: "key-value store name", field: "name", min: 2, max: 48,
 		firstChars: "_", otherChars: "_-", example: "my-settings"}
-	poolSyntax = syntax{code: v1.FailInvalidStoragePoolName, kind: "storage pool name", field: "storage_pool_name", min: 3, max: 48,
-		firstChars: "_", otherChars: "_-", example: "ssd-pool"}
+	poolSyntax = syntax{
+		code:       v1.FailInvalidStoragePoolName,
+		kind:       "storage pool name",
+		field:      "storage_pool_name",
+		min:        3,
+		max:        48,
+		firstChars: "_",
+		otherChars: "_-",
+		example:    "ssd-pool",
+	}
 	netInterfaceSyntax = syntax{code: v1.FailInvalidNetName, kind: "net interface name", field: "name", min: 3, max: 32,
 		firstChars: "_", digitFirst: true, otherChars: "_-", example: "default"}
-	sharedSpaceSyntax = syntax{code: v1.FailInvalidFreeSpaceMgrName, kind: "shared space name", field: "shared_space", min: 1, max: 48,
-		firstChars: "_", digitFirst: true, otherChars: "_-.", example: "san-1"}
+	sharedSpaceSyntax = syntax{
+		code:       v1.FailInvalidFreeSpaceMgrName,
+		kind:       "shared space name",
+		field:      "shared_space",
+		min:        1,
+		max:        48,
+		firstChars: "_",
+		digitFirst: true,
+		otherChars: "_-.",
+		example:    "san-1",
+	}
 )
 
 // CheckResource validates the name of a resource definition.

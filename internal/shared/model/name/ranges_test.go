@@ -11,8 +11,9 @@ import (
 
 func TestParseRanges(t *testing.T) {
 	for text, want := range map[string]string{
-		"7000-7999": "7000-7999", "7000 - 7999": "7000-7999", "7000-7999, 8100": "7000-7999,8100", "8100 7000-7999": "7000-7999,8100",
-		"5,4,3": "3-5", "1-3,2-8": "1-8", " 7 ": "7", "007": "7", "1-1": "1", "1\t2": "1-2", "1 -3": "1-3",
+		"7000-7999": "7000-7999", "7000 - 7999": "7000-7999", "7000-7999, 8100": "7000-7999,8100",
+		"8100 7000-7999": "7000-7999,8100",
+		"5,4,3":          "3-5", "1-3,2-8": "1-8", " 7 ": "7", "007": "7", "1-1": "1", "1\t2": "1-2", "1 -3": "1-3",
 	} {
 		got, err := ParseRanges(text, 1, 65535)
 		if err != nil || got.String() != want {
@@ -20,8 +21,10 @@ func TestParseRanges(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "no number", " ": "no number", "a": "expected a number at 'a'", "1-": "missing at the end", "-1": "expected a number", "1-2-3": "expected a comma",
-		"2-1": "ends before", "0": "not between", "65536": "not between", "1,": "after the last comma", "1,,2": "expected a number", "1;2": "expected a comma",
+		"": "no number", " ": "no number", "a": "expected a number at 'a'", "1-": "missing at the end",
+		"-1": "expected a number", "1-2-3": "expected a comma",
+		"2-1": "ends before", "0": "not between", "65536": "not between", "1,": "after the last comma",
+		"1,,2": "expected a number", "1;2": "expected a comma",
 		"99999999999": "too large",
 	} {
 		if got, err := ParseRanges(text, 1, 65535); err == nil || !strings.Contains(err.Error(), want) {
@@ -113,10 +116,13 @@ func TestLowestFreeMatchesLinearSearch(t *testing.T) {
 
 func TestNumbers(t *testing.T) {
 	for label, ok := range map[string]bool{
-		"volume low": CheckVolumeNumber(0) == nil, "volume high": CheckVolumeNumber(65534) == nil, "volume over": CheckVolumeNumber(65535) != nil,
-		"volume under": CheckVolumeNumber(-1) != nil, "minor": CheckMinor(1048575) == nil, "minor over": CheckMinor(1048576) != nil,
-		"port": CheckPort(65535) == nil, "port 0": CheckPort(0) != nil, "id": CheckNodeID(31) == nil, "id over": CheckNodeID(32) != nil,
-		"slots": CheckPeerSlots(31) == nil, "no slots": CheckPeerSlots(0) != nil,
+		"volume low": CheckVolumeNumber(0) == nil, "volume high": CheckVolumeNumber(65534) == nil,
+		"volume over":  CheckVolumeNumber(65535) != nil,
+		"volume under": CheckVolumeNumber(-1) != nil, "minor": CheckMinor(1048575) == nil,
+		"minor over": CheckMinor(1048576) != nil,
+		"port":       CheckPort(65535) == nil, "port 0": CheckPort(0) != nil, "id": CheckNodeID(31) == nil,
+		"id over": CheckNodeID(32) != nil,
+		"slots":   CheckPeerSlots(31) == nil, "no slots": CheckPeerSlots(0) != nil,
 	} {
 		if !ok {
 			t.Errorf("wrong result for case %s", label)

@@ -63,7 +63,8 @@ func ParseSizeKiB(text, defaultUnit string) (int64, error) {
 	}
 	factor, ok := unitBytes(unit)
 	if !ok {
-		return 0, fmt.Errorf("'%s' is not a unit of size: use B, S, K, kB, KiB, M, MB, MiB, G, GB, GiB, T, TB, TiB, P, PB or PiB", printable(unit))
+		return 0, fmt.Errorf("'%s' is not a unit of size: use B, S, K, kB, KiB, M, MB, MiB, G, GB, GiB, T, TB, TiB, "+
+			"P, PB or PiB", printable(unit))
 	}
 	n, err := strconv.ParseUint(text[:end], 10, 64)
 	if err != nil {

@@ -11,14 +11,16 @@ import (
 
 func TestParseSize(t *testing.T) {
 	for text, want := range map[string]int64{
-		"10G": 10 << 20, "512MiB": 512 << 10, "4096KiB": 4096, "1": 1 << 20, "1B": 1, "1024b": 1, "1025B": 2, "3s": 2, "1kB": 1, "1MB": 977,
+		"10G": 10 << 20, "512MiB": 512 << 10, "4096KiB": 4096, "1": 1 << 20, "1B": 1, "1024b": 1, "1025B": 2, "3s": 2,
+		"1kB": 1, "1MB": 977,
 		"1 TiB": 1 << 30, "2pb": 1953125000000, " 7k ": 7, "0": 0,
 	} {
 		if got, err := ParseSizeKiB(text, "GiB"); err != nil || got != want {
 			t.Errorf("ParseSizeKiB(%q) = %d, %v, want %d", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "G", "-1G", "1.5G", "1X", "1GiBB", "99999999999999999999", "9223372036854775807P"} {
+	for _, text := range []string{"", "G", "-1G", "1.5G", "1X", "1GiBB", "99999999999999999999",
+		"9223372036854775807P"} {
 		if got, err := ParseSizeKiB(text, "GiB"); err == nil || !strings.Contains(err.Error(), "'") {
 			t.Errorf("ParseSizeKiB(%q) = %d, %v, want an error", text, got, err)
 		}
@@ -26,7 +28,14 @@ func TestParseSize(t *testing.T) {
 }
 
 func TestFormatSize(t *testing.T) {
-	for kib, want := range map[int64]string{0: "0 KiB", 1023: "1023 KiB", 1024: "1 MiB", 1536: "1.50 MiB", 10 << 20: "10 GiB", 1 << 50: "1024 PiB"} {
+	for kib, want := range map[int64]string{
+		0:        "0 KiB",
+		1023:     "1023 KiB",
+		1024:     "1 MiB",
+		1536:     "1.50 MiB",
+		10 << 20: "10 GiB",
+		1 << 50:  "1024 PiB",
+	} {
 		if got := FormatKiB(kib); got != want {
 			t.Errorf("FormatKiB(%d) = %s, want %s", kib, got, want)
 		}

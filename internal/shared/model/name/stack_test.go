@@ -20,9 +20,14 @@ func layers(s string) []v1.LayerType {
 
 func TestCheckStack(t *testing.T) {
 	for in, want := range map[string]string{
-		"": "", "DRBD,STORAGE": "DRBD,STORAGE", "drbd,luks,storage": "DRBD,LUKS,STORAGE", "STORAGE": "STORAGE", "DRBD": "DRBD,STORAGE",
-		"DRBD,NVME,LUKS,STORAGE": "DRBD,NVME,LUKS,STORAGE", "DRBD,WRITECACHE,CACHE,BCACHE": "DRBD,WRITECACHE,CACHE,BCACHE,STORAGE",
-		"CACHE,NVME,STORAGE": "CACHE,NVME,STORAGE",
+		"":                             "",
+		"DRBD,STORAGE":                 "DRBD,STORAGE",
+		"drbd,luks,storage":            "DRBD,LUKS,STORAGE",
+		"STORAGE":                      "STORAGE",
+		"DRBD":                         "DRBD,STORAGE",
+		"DRBD,NVME,LUKS,STORAGE":       "DRBD,NVME,LUKS,STORAGE",
+		"DRBD,WRITECACHE,CACHE,BCACHE": "DRBD,WRITECACHE,CACHE,BCACHE,STORAGE",
+		"CACHE,NVME,STORAGE":           "CACHE,NVME,STORAGE",
 	} {
 		got, warnings, f := CheckStack(layers(in))
 		if f != nil || JoinLayers(got, ",") != want {
@@ -33,8 +38,13 @@ func TestCheckStack(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]string{
-		"DRBD,DRBD,STORAGE": "listed twice", "STORAGE,DRBD": "STORAGE is not the last", "LUKS,DRBD,STORAGE": "DRBD cannot be directly below LUKS",
-		"NVME,DRBD,STORAGE": "DRBD cannot", "LUKS,CACHE,STORAGE": "CACHE cannot", "WRITECACHE,DRBD": "DRBD cannot", "STORAGE,STORAGE": "listed twice",
+		"DRBD,DRBD,STORAGE":  "listed twice",
+		"STORAGE,DRBD":       "STORAGE is not the last",
+		"LUKS,DRBD,STORAGE":  "DRBD cannot be directly below LUKS",
+		"NVME,DRBD,STORAGE":  "DRBD cannot",
+		"LUKS,CACHE,STORAGE": "CACHE cannot",
+		"WRITECACHE,DRBD":    "DRBD cannot",
+		"STORAGE,STORAGE":    "listed twice",
 	} {
 		_, _, f := CheckStack(layers(in))
 		rejected := f != nil && f.Code == v1.FailInvalidLayerStack
@@ -42,7 +52,8 @@ func TestCheckStack(t *testing.T) {
 			t.Errorf("CheckStack(%s) = %+v", in, f)
 		}
 	}
-	if _, _, f := CheckStack(layers("DRBD,TAPE")); f == nil || f.Code != v1.FailInvalidLayerKind || !strings.Contains(f.Message, "TAPE") {
+	if _, _, f := CheckStack(layers("DRBD,TAPE")); f == nil || f.Code != v1.FailInvalidLayerKind ||
+		!strings.Contains(f.Message, "TAPE") {
 		t.Errorf("%+v", f)
 	}
 }
@@ -57,7 +68,8 @@ func TestCheckStackDoesNotModifyArgument(t *testing.T) {
 
 func TestChooseStack(t *testing.T) {
 	a, b, c := layers("STORAGE"), layers("LUKS,STORAGE"), layers("NVME,STORAGE")
-	for i, got := range [][]v1.LayerType{ChooseStack(a, b, c, true), ChooseStack(nil, b, c, false), ChooseStack(nil, nil, c, false)} {
+	for i, got := range [][]v1.LayerType{ChooseStack(a, b, c, true), ChooseStack(nil, b, c, false),
+		ChooseStack(nil, nil, c, false)} {
 		if want := [][]v1.LayerType{a, b, c}[i]; !slices.Equal(got, want) {
 			t.Errorf("case %d: got %v", i, got)
 		}
@@ -72,8 +84,10 @@ func TestChooseStack(t *testing.T) {
 
 func TestMixing(t *testing.T) {
 	for pair, want := range map[string]Mixing{
-		"LVM LVM": MixFree, "LVM LVM_THIN": MixAllowed, "ZFS ZFS_THIN": MixFree, "LVM_THIN ZFS": MixAllowed, "FILE FILE_THIN": MixFree,
-		"FILE LVM": MixNever, "DISKLESS SPDK": MixFree, "SPDK LVM": MixNever, "STORAGE_SPACES ZFS": MixFree, "SPDK SPDK": MixFree,
+		"LVM LVM": MixFree, "LVM LVM_THIN": MixAllowed, "ZFS ZFS_THIN": MixFree, "LVM_THIN ZFS": MixAllowed,
+		"FILE FILE_THIN": MixFree,
+		"FILE LVM":       MixNever, "DISKLESS SPDK": MixFree, "SPDK LVM": MixNever, "STORAGE_SPACES ZFS": MixFree,
+		"SPDK SPDK": MixFree,
 	} {
 		a, b, _ := strings.Cut(pair, " ")
 		if Mix(v1.ProviderKind(a), v1.ProviderKind(b)) != want || Mix(v1.ProviderKind(b), v1.ProviderKind(a)) != want {

@@ -55,12 +55,15 @@ var index = sync.OnceValue(buildCatalog)
 
 func tables() [][]Property {
 	return [][]Property{
-		allocationTable(), autoplacerTable(), autoSnapshotTable(), backupTable(), balanceTable(), bcacheTable(), cacheTable(),
-		cloneTable(), commandTable(), controllerTable(), drbdAutoTable(), drbdDiskTable(), drbdEvictionTable(), drbdHandlerTable(),
+		allocationTable(), autoplacerTable(), autoSnapshotTable(), backupTable(), balanceTable(), bcacheTable(),
+		cacheTable(),
+		cloneTable(), commandTable(), controllerTable(), drbdAutoTable(), drbdDiskTable(), drbdEvictionTable(),
+		drbdHandlerTable(),
 		drbdLinkTable(),
 		drbdNetTable(), drbdPeerDeviceTable(), drbdProxyTable(), drbdProxyCompressionTable(), drbdProxyLZMATable(),
 		drbdResourceTable(), driverTable(), fileSystemTable(), luksTable(),
-		networkTable(), nvmeTable(), oversubscriptionTable(), poolTable(), quotaTable(), remoteSpdkTable(), systemTable(), throttleTable(),
+		networkTable(), nvmeTable(), oversubscriptionTable(), poolTable(), quotaTable(), remoteSpdkTable(),
+		systemTable(), throttleTable(),
 		writecacheTable(), zfsTable(),
 	}
 }
@@ -120,7 +123,9 @@ func IsSecret(key string) bool {
 	if p, ok := c.byKey[key]; ok {
 		return p.Secret
 	}
-	return slices.ContainsFunc(c.namespaces, func(p *Property) bool { return p.Secret && strings.HasPrefix(key, p.Key) })
+	return slices.ContainsFunc(c.namespaces, func(p *Property) bool {
+		return p.Secret && strings.HasPrefix(key, p.Key)
+	})
 }
 
 // Keys returns the sorted keys that can be set on a class, excluding namespaces.

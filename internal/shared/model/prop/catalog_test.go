@@ -30,11 +30,13 @@ func TestTablesAreConsistent(t *testing.T) {
 }
 
 func TestDefaultsAreValidValues(t *testing.T) {
-	descriptiveDefaults := []string{"unlimited", "64 for pmem, 65536 for ssd", "thread count", "place count of the resource group",
+	descriptiveDefaults := []string{"unlimited", "64 for pmem, 65536 for ssd", "thread count",
+		"place count of the resource group",
 		"user of the satellite, or 'nobody' if a group is given", "group of the owner"}
 	for _, class := range Classes() {
 		for _, p := range List(class) {
-			if p.Default == "" || slices.Contains(descriptiveDefaults, p.Default) || strings.HasSuffix(p.Key, "/discard-granularity") {
+			if p.Default == "" || slices.Contains(descriptiveDefaults, p.Default) ||
+				strings.HasSuffix(p.Key, "/discard-granularity") {
 				continue
 			}
 			if normalized, problem := p.Rule.accept(p.Default); problem != "" || normalized != p.Default {
@@ -55,8 +57,9 @@ func TestGroupsAcceptDefinitionProperties(t *testing.T) {
 }
 
 func TestClassBits(t *testing.T) {
-	want := map[Class]classSet{Controller: ctrl, Node: node, StoragePool: pool, StoragePoolDefinition: poolDef, ResourceGroup: group,
-		VolumeGroup: volGroup, ResourceDefinition: rscDef, VolumeDefinition: volDef, Resource: res, Volume: vol,
+	want := map[Class]classSet{Controller: ctrl, Node: node, StoragePool: pool, StoragePoolDefinition: poolDef,
+		ResourceGroup: group,
+		VolumeGroup:   volGroup, ResourceDefinition: rscDef, VolumeDefinition: volDef, Resource: res, Volume: vol,
 		NodeConnection: nodeConn, ResourceConnection: rscConn, Snapshot: snap, DRBDProxy: proxy, DRBDProxyLZ4: proxyLZ4,
 		DRBDProxyLZMA: proxyLZMA, DRBDProxyZlib: proxyZlib, DRBDProxyZstd: proxyZstd}
 	for _, c := range Classes() {
@@ -80,7 +83,8 @@ func TestInfos(t *testing.T) {
 	if !ruleMatches || !defaultMatches || got.Info == "" {
 		t.Errorf("disk-timeout is %+v", got)
 	}
-	if got := infos["StorDriver/LvcreateType"].Value; got != "(?:linear|lz4|lzma|mirror|raid0|raid1|raid10|raid4|raid5|raid6|striped)" {
+	if got := infos["StorDriver/LvcreateType"].Value; got !=
+		"(?:linear|lz4|lzma|mirror|raid0|raid1|raid10|raid4|raid5|raid6|striped)" {
 		t.Errorf("LvcreateType is %s", got)
 	}
 	if _, ok := Infos(Node)["NodeUname"]; ok {

@@ -32,7 +32,11 @@ type Change struct {
 func (c Change) RC() v1.ApiCallRc {
 	switch c.Op {
 	case Deprecated:
-		return v1.ApiCallRc{RetCode: v1.WarnDeprecated, Message: "Property '" + c.Key + "' is deprecated.", Correction: c.advice}
+		return v1.ApiCallRc{
+			RetCode:    v1.WarnDeprecated,
+			Message:    "Property '" + c.Key + "' is deprecated.",
+			Correction: c.advice,
+		}
 	case Deleted:
 		return v1.ApiCallRc{RetCode: v1.Modified, Message: "Property '" + c.Key + "' deleted."}
 	case Replaced:

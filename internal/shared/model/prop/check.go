@@ -65,7 +65,8 @@ func unknownKeyError(class Class, key string) *apierror.Error {
 	}
 	f.Because("the key is not known for this object")
 	if suggestion := suggestKey(class, key); suggestion != "" {
-		return f.Fix("Did you mean '%s'? To store your own data, use a key below 'Aux/', such as 'Aux/%s'.", suggestion, printable(key))
+		return f.Fix("Did you mean '%s'? To store your own data, use a key below 'Aux/', such as 'Aux/%s'.",
+			suggestion, printable(key))
 	}
 	return f.Fix("To store your own data, use a key below 'Aux/', such as 'Aux/%s'.", printable(key))
 }

@@ -73,7 +73,8 @@ func TestCheckRejects(t *testing.T) {
 		{Controller, "DrbdOptions/Net/sndbuf-size", "-1", "", "not an integer", ""},
 		{Controller, "DrbdOptions/Resource/quorum", "33", "'33'", "out of range", "1 to 32, or off, majority or all"},
 		{Controller, "DrbdOptions/Net/protocol", "D", "'D'", "not one of the allowed values", "A, B or C"},
-		{Controller, "DrbdOptions/auto-verify-algo-disable", "maybe", "'maybe'", "neither true nor false", "true or false"},
+		{Controller, "DrbdOptions/auto-verify-algo-disable", "maybe", "'maybe'", "neither true nor false",
+			"true or false"},
 		{Controller, "TcpPortAutoRange", "7999-7000", "", "ends before it starts", "7000-7999"},
 		{Controller, "TcpPortAutoRange", "0-10", "", "between 1 and 65535", ""},
 		{Controller, "MinorNrAutoRange", "1-2,5-6", "", "more than one range", ""},
@@ -96,7 +97,8 @@ func TestCheckRejects(t *testing.T) {
 		if f.Code != v1.FailInvalidProp || f.Correction == "" {
 			t.Errorf("%s: code %x, correction %q", tt.key, f.Code, f.Correction)
 		}
-		if !strings.Contains(f.Message, tt.message) || !strings.Contains(f.Cause, tt.cause) || !strings.Contains(f.Correction, tt.correction) {
+		if !strings.Contains(f.Message, tt.message) || !strings.Contains(f.Cause, tt.cause) ||
+			!strings.Contains(f.Correction, tt.correction) {
 			t.Errorf("%s=%s:\n%s\n%s\n%s", tt.key, tt.value, f.Message, f.Cause, f.Correction)
 		}
 	}
@@ -127,7 +129,8 @@ func TestSecretsAreNotShown(t *testing.T) {
 	if f != nil || len(changes) != 1 {
 		t.Fatal(changes, f)
 	}
-	if rc := changes[0].RC(); strings.Contains(rc.Message+rc.Details, "first") || strings.Contains(rc.Message+rc.Details, "second") {
+	if rc := changes[0].RC(); strings.Contains(rc.Message+rc.Details, "first") ||
+		strings.Contains(rc.Message+rc.Details, "second") {
 		t.Errorf("%+v", rc)
 	}
 }

@@ -45,8 +45,16 @@ func TestDRBDOptionsAreValidated(t *testing.T) {
 			}
 		}
 	}
-	want := map[Class]int{Controller: 91, ResourceGroup: 91, ResourceDefinition: 91, NodeConnection: 47, ResourceConnection: 47,
-		VolumeDefinition: 18, VolumeGroup: 18, Volume: 18}
+	want := map[Class]int{
+		Controller:         91,
+		ResourceGroup:      91,
+		ResourceDefinition: 91,
+		NodeConnection:     47,
+		ResourceConnection: 47,
+		VolumeDefinition:   18,
+		VolumeGroup:        18,
+		Volume:             18,
+	}
 	for class, n := range want {
 		if count[class] < n {
 			t.Errorf("%s accepts %d DRBD options, want at least %d", class, count[class], n)

@@ -67,7 +67,7 @@ type literals map[string]bool
 // element.
 func (l literals) containsKey(key string) bool {
 	i := strings.LastIndexByte(key, '/') + 1
-	return l[key] || l[key[:i]] && l[key[i:]]
+	return l[key] || (l[key[:i]] && l[key[i:]])
 }
 
 // productLiterals returns the string literals of the controller and the satellite. It skips packages that

@@ -33,7 +33,8 @@ func TestNoPropertyAllowsInjection(t *testing.T) {
 				delete(unused, key)
 				continue
 			}
-			for _, value := range []string{"/dev/foreign", "-F /dev/foreign", "--config=x", "x /dev/foreign", "x;reboot", "$(reboot)", "x\x1b[2J", "x\u009b2J", "x\ny"} {
+			for _, value := range []string{"/dev/foreign", "-F /dev/foreign", "--config=x", "x /dev/foreign",
+				"x;reboot", "$(reboot)", "x\x1b[2J", "x\u009b2J", "x\ny"} {
 				if normalized, f := Check(class, key, value); f == nil {
 					t.Errorf("%s on %s accepts %q as %q", key, class.DisplayName(), value, normalized)
 				}

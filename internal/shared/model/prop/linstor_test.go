@@ -25,7 +25,13 @@ func readLinstorProperties(t *testing.T) []linstorProperty {
 	var out []linstorProperty
 	for line := range strings.Lines(string(data)) {
 		if f := strings.Split(strings.TrimRight(line, "\n"), "\t"); len(f) == 6 {
-			out = append(out, linstorProperty{key: f[0], kind: f[1], rule: f[2], scale: f[3], objects: strings.Split(f[5], ",")})
+			out = append(out, linstorProperty{
+				key:     f[0],
+				kind:    f[1],
+				rule:    f[2],
+				scale:   f[3],
+				objects: strings.Split(f[5], ","),
+			})
 		}
 	}
 	if len(out) < 250 {
@@ -35,11 +41,13 @@ func readLinstorProperties(t *testing.T) []linstorProperty {
 }
 
 var linstorClasses = map[string][]Class{
-	"controller": {Controller}, "node": {Node}, "storagepool-definition": {StoragePoolDefinition}, "storagepool": {StoragePool},
+	"controller": {Controller}, "node": {Node}, "storagepool-definition": {StoragePoolDefinition},
+	"storagepool":         {StoragePool},
 	"resource-definition": {ResourceDefinition, ResourceGroup}, "resource": {Resource},
 	"volume-definition": {VolumeDefinition, VolumeGroup}, "volume": {Volume},
-	"drbd-proxy": {DRBDProxy}, "drbd-proxy-zlib": {DRBDProxyZlib}, "drbd-proxy-lzma": {DRBDProxyLZMA}, "drbd-proxy-zstd": {DRBDProxyZstd},
-	"rsc-conn": {ResourceConnection}, "node-conn": {NodeConnection},
+	"drbd-proxy": {DRBDProxy}, "drbd-proxy-zlib": {DRBDProxyZlib}, "drbd-proxy-lzma": {DRBDProxyLZMA},
+	"drbd-proxy-zstd": {DRBDProxyZstd},
+	"rsc-conn":        {ResourceConnection}, "node-conn": {NodeConnection},
 }
 
 // deviatingKeys lists the keys whose rule deliberately differs from LINSTOR's: ranges may be lists, the names
@@ -48,7 +56,8 @@ var linstorClasses = map[string][]Class{
 var deviatingKeys = []string{
 	"TcpPortAutoRange", "MinorNrAutoRange", "SpecStltPortAutoRange", "Autoplacer/MinThinFreeSpace",
 	"StorDriver/StorPoolName", "StorDriver/LvmVg", "StorDriver/ThinPool", "StorDriver/ZPool", "StorDriver/ZPoolThin",
-	"BackupShipping/AllowForceRestore", "DrbdOptions/auto-rs-discard-granularity", "Linstor/Drbd/auto-discard-granularity",
+	"BackupShipping/AllowForceRestore", "DrbdOptions/auto-rs-discard-granularity",
+	"Linstor/Drbd/auto-discard-granularity",
 	"Linstor/Drbd/auto-block-size", "Linstor/Drbd/freeze-block-size",
 }
 

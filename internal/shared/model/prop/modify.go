@@ -12,7 +12,9 @@ import (
 // Modify returns an object's properties after a change, which is applied completely or not at all. It
 // validates all new values, sets them, and then deletes the given keys and namespaces. Deleting a key that is
 // not set is not an error. Modify does not modify current, and on success it never returns a nil map.
-func Modify(class Class, current, override map[string]string, deleteKeys, deleteNamespaces []string) (map[string]string, []Change, *apierror.Error) {
+func Modify(
+	class Class, current, override map[string]string, deleteKeys, deleteNamespaces []string,
+) (map[string]string, []Change, *apierror.Error) {
 	values, warnings, f := checkAll(class, current, override)
 	if f != nil {
 		return nil, nil, f
@@ -53,7 +55,8 @@ func checkAll(class Class, current, override map[string]string) (map[string]stri
 		key, value, warning, f := checkOne(class, current, raw, override[raw])
 		if f == nil && rawKeys[key] != "" && values[key] != value {
 			f = apierror.New(v1.FailInvalidProp, "Property '%s' is given twice with different values.", printable(key)).
-				Because("'%s' and '%s' refer to the same key", printable(rawKeys[key]), printable(raw)).Fix("Specify it only once.")
+				Because("'%s' and '%s' refer to the same key", printable(rawKeys[key]), printable(raw)).
+				Fix("Specify it only once.")
 		}
 		switch {
 		case f != nil && first == nil:

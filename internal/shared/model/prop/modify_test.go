@@ -13,9 +13,19 @@ import (
 )
 
 func TestModify(t *testing.T) {
-	current := map[string]string{"Aux/a": "1", "Aux/b": "2", "Paths/p/n1": "eth0", "Paths/p/n2": "eth0", "Paths/pp/n1": "eth0"}
+	current := map[string]string{
+		"Aux/a":       "1",
+		"Aux/b":       "2",
+		"Paths/p/n1":  "eth0",
+		"Paths/p/n2":  "eth0",
+		"Paths/pp/n1": "eth0",
+	}
 	next, changes, f := Modify(NodeConnection, current,
-		map[string]string{"Aux/a": "1", "Aux/c": "3", "/Aux/b": "4"}, []string{"Aux/none", "Aux/d"}, []string{"Paths/p"})
+		map[string]string{
+			"Aux/a":  "1",
+			"Aux/c":  "3",
+			"/Aux/b": "4",
+		}, []string{"Aux/none", "Aux/d"}, []string{"Paths/p"})
 	if f != nil {
 		t.Fatal(f)
 	}
@@ -27,7 +37,8 @@ func TestModify(t *testing.T) {
 	for _, c := range changes {
 		messages = append(messages, c.RC().Message)
 	}
-	wantMessages := []string{"Property 'Aux/b' changed.", "Property 'Aux/c' set.", "Property 'Paths/p/n1' deleted.", "Property 'Paths/p/n2' deleted."}
+	wantMessages := []string{"Property 'Aux/b' changed.", "Property 'Aux/c' set.", "Property 'Paths/p/n1' deleted.",
+		"Property 'Paths/p/n2' deleted."}
 	if d := cmp.Diff(wantMessages, messages); d != "" {
 		t.Error(d)
 	}
@@ -41,7 +52,8 @@ func TestModifyConvertsFormerNames(t *testing.T) {
 	if len(changes) != 2 {
 		t.Fatalf("got changes %+v, want 2", changes)
 	}
-	if changes[0].RC().RetCode != v1.WarnDeprecated || changes[0].RC().Correction == "" || changes[1].Key != "ExtCmd/WaitTimeout" {
+	if changes[0].RC().RetCode != v1.WarnDeprecated || changes[0].RC().Correction == "" ||
+		changes[1].Key != "ExtCmd/WaitTimeout" {
 		t.Errorf("%+v", changes)
 	}
 	next, _, f = Modify(Controller, next, nil, []string{"ExtCmdWaitTimeout"}, nil)
@@ -56,7 +68,8 @@ func TestModifyConvertsFormerNames(t *testing.T) {
 
 func TestModifyProtectsReadOnlyKeys(t *testing.T) {
 	current := map[string]string{"NodeUname": "n1", "Satellite/x": "1", "Aux/a": "1"}
-	if next, changes, f := Modify(Node, current, map[string]string{"NodeUname": "n1"}, nil, nil); f != nil || len(changes) != 0 || next["NodeUname"] != "n1" {
+	if next, changes, f := Modify(Node, current, map[string]string{"NodeUname": "n1"}, nil, nil); f != nil ||
+		len(changes) != 0 || next["NodeUname"] != "n1" {
 		t.Error("setting a read-only key to its current value was rejected:", f)
 	}
 	if _, _, f := Modify(Node, current, map[string]string{"NodeUname": "n2"}, nil, nil); f == nil {
@@ -81,7 +94,8 @@ func TestModifyReportsAllErrors(t *testing.T) {
 	if f == nil {
 		t.Fatal("invalid keys were accepted")
 	}
-	if !strings.Contains(f.Message, "bad-one") || !strings.Contains(f.Details, "'bad-two'") || strings.Contains(f.Details, "fine") {
+	if !strings.Contains(f.Message, "bad-one") || !strings.Contains(f.Details, "'bad-two'") ||
+		strings.Contains(f.Details, "fine") {
 		t.Errorf("%+v", f)
 	}
 	_, _, f = Modify(Node, nil, map[string]string{"Aux/a": "1", "Aux//a": "2"}, nil, nil)
@@ -142,7 +156,8 @@ func TestModifyIsAtomic(t *testing.T) {
 func TestModifyRejectsUnimplemented(t *testing.T) {
 	const script = "Autoplacer/PreSelectScript"
 	for _, key := range []string{script, script + "Timeout"} {
-		if _, _, f := Modify(Controller, nil, map[string]string{key: "5000"}, nil, nil); f == nil || !strings.Contains(f.Correction, "Autoplacer/Weights") {
+		if _, _, f := Modify(Controller, nil, map[string]string{key: "5000"}, nil, nil); f == nil ||
+			!strings.Contains(f.Correction, "Autoplacer/Weights") {
 			t.Errorf("%s: %v", key, f)
 		}
 		if _, listed := Infos(Controller)[key]; listed {
@@ -150,14 +165,16 @@ func TestModifyRejectsUnimplemented(t *testing.T) {
 		}
 	}
 	const chains = "DrbdOptions/auto-resync-after-disable"
-	if _, _, f := Modify(Controller, nil, map[string]string{chains: "false"}, nil, nil); f == nil || !strings.Contains(f.Correction, "resync-after") {
+	if _, _, f := Modify(Controller, nil, map[string]string{chains: "false"}, nil, nil); f == nil ||
+		!strings.Contains(f.Correction, "resync-after") {
 		t.Errorf("%s: %v", chains, f)
 	}
 	if next, _, f := Modify(Controller, nil, map[string]string{chains: "True"}, nil, nil); f != nil || len(next) != 1 {
 		t.Errorf("%s: %v %v", chains, next, f)
 	}
 	stored := map[string]string{script: "a.js", "Aux/x": "1"}
-	if next, changes, f := Modify(Controller, stored, stored, nil, nil); f != nil || len(changes) != 0 || len(next) != 2 {
+	if next, changes, f := Modify(Controller, stored, stored, nil, nil); f != nil || len(changes) != 0 ||
+		len(next) != 2 {
 		t.Errorf("sending back the stored value: %v %v %v", next, changes, f)
 	}
 	if next, _, f := Modify(Controller, stored, nil, []string{script}, nil); f != nil || len(next) != 1 {

@@ -18,8 +18,11 @@ func level(c Class, n string, kv ...string) Level {
 
 func TestResolve(t *testing.T) {
 	const key = "DrbdOptions/Resource/quorum"
-	s := Scope{ResourceDefinition: level(ResourceDefinition, "web", key, "off"), Controller: level(Controller, "", key, "majority"),
-		ResourceGroup: level(ResourceGroup, "fast")}
+	s := Scope{
+		ResourceDefinition: level(ResourceDefinition, "web", key, "off"),
+		Controller:         level(Controller, "", key, "majority"),
+		ResourceGroup:      level(ResourceGroup, "fast"),
+	}
 	got, ok := Resolve(key, s.ResourceOptions()...)
 	want := Effective{Found: Found{"off", s.ResourceDefinition}, Overridden: []Found{{"majority", s.Controller}}}
 	if d := cmp.Diff(want, got); !ok || d != "" {
@@ -37,9 +40,20 @@ func TestPrecedence(t *testing.T) {
 		}
 		return out
 	}
-	s := Scope{Volume: Level{Name: "V"}, Resource: Level{Name: "R"}, VolumeDefinition: Level{Name: "VD"}, VolumeGroup: Level{Name: "VG"},
-		ResourceDefinition: Level{Name: "RD"}, ResourceGroup: Level{Name: "RG"}, Pools: []Level{{Name: "SP"}}, PoolDefinition: Level{Name: "SPD"},
-		Node: Level{Name: "N"}, NodeConnection: Level{Name: "NC"}, ResourceConnection: Level{Name: "RC"}, Controller: Level{Name: "C"}}
+	s := Scope{
+		Volume:             Level{Name: "V"},
+		Resource:           Level{Name: "R"},
+		VolumeDefinition:   Level{Name: "VD"},
+		VolumeGroup:        Level{Name: "VG"},
+		ResourceDefinition: Level{Name: "RD"},
+		ResourceGroup:      Level{Name: "RG"},
+		Pools:              []Level{{Name: "SP"}},
+		PoolDefinition:     Level{Name: "SPD"},
+		Node:               Level{Name: "N"},
+		NodeConnection:     Level{Name: "NC"},
+		ResourceConnection: Level{Name: "RC"},
+		Controller:         Level{Name: "C"},
+	}
 	for _, tt := range []struct {
 		got  []Level
 		want string
@@ -67,7 +81,8 @@ func TestPrecedence(t *testing.T) {
 }
 
 func TestBoolAndInt(t *testing.T) {
-	levels := []Level{level(Node, "n", "a", "No", "b", "maybe", "c", "7"), level(Controller, "", "a", "true", "d", "TRUE")}
+	levels := []Level{level(Node, "n", "a", "No", "b", "maybe", "c", "7"),
+		level(Controller, "", "a", "true", "d", "TRUE")}
 	if Bool("a", true, levels...) || !Bool("d", false, levels...) {
 		t.Error("Bool did not return the effective value")
 	}
@@ -86,7 +101,8 @@ func TestResolvePrefersFirstLevel(t *testing.T) {
 		var levels []Level
 		for i := range rapid.IntRange(0, 6).Draw(t, "levels") {
 			l := Level{Name: fmt.Sprint(i)}
-			l.Props = rapid.MapOfN(rapid.SampledFrom([]string{"n/a", "n/b", "m/c"}), rapid.SampledFrom([]string{"", "1", "2"}), 0, 3).Draw(t, "props")
+			l.Props = rapid.MapOfN(rapid.SampledFrom([]string{"n/a", "n/b", "m/c"}),
+				rapid.SampledFrom([]string{"", "1", "2"}), 0, 3).Draw(t, "props")
 			levels = append(levels, l)
 		}
 		all := Merge([]string{"n/"}, levels...)

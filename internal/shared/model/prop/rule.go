@@ -150,7 +150,8 @@ func netInterface() Rule {
 }
 
 func cacheSize() Rule {
-	return pattern(`^100%|[0-9]{1,2}([.][0-9]*)?%|[1-9][0-9]{2,}$`, "a size in KiB with at least three digits, or a percentage of the volume such as 5%")
+	return pattern(`^100%|[0-9]{1,2}([.][0-9]*)?%|[1-9][0-9]{2,}$`,
+		"a size in KiB with at least three digits, or a percentage of the volume such as 5%")
 }
 
 func weight() Rule { return pattern(`^[0-9]+([.][0-9]+)?`, "a number such as 0.5") }

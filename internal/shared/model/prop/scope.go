@@ -22,7 +22,8 @@ type Scope struct {
 
 // DiskOptions returns the precedence for DRBD disk options and other per-volume settings.
 func (s *Scope) DiskOptions() []Level {
-	return []Level{s.Volume, s.Resource, s.VolumeDefinition, s.VolumeGroup, s.ResourceDefinition, s.ResourceGroup, s.Node, s.Controller}
+	return []Level{s.Volume, s.Resource, s.VolumeDefinition, s.VolumeGroup, s.ResourceDefinition, s.ResourceGroup,
+		s.Node, s.Controller}
 }
 
 // ResourceOptions returns the precedence for options that apply to an entire replica.
@@ -85,7 +86,8 @@ func (s *Scope) PeerVolumeOptions(peer *Scope) []Level {
 
 // PoolChoice returns the precedence for StorPoolName, which selects the pool of a volume.
 func (s *Scope) PoolChoice() []Level {
-	return []Level{s.Volume, s.Resource, s.VolumeDefinition, s.ResourceDefinition, s.VolumeGroup, s.ResourceGroup, s.Node}
+	return []Level{s.Volume, s.Resource, s.VolumeDefinition, s.ResourceDefinition, s.VolumeGroup,
+		s.ResourceGroup, s.Node}
 }
 
 // MetaPoolChoice returns the precedence for StorPoolNameDrbdMeta, which selects the pool of DRBD's external

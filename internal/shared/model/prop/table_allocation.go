@@ -18,8 +18,13 @@ func allocationTable() []Property {
 			Help: "Number of peer slots in the metadata of new DRBD resources; it cannot be changed later"},
 		{Key: "PeerSlots", Rule: between(1, 31), in: res,
 			Help: "Number of peer slots in the replica's metadata"},
-		{Key: "OverrideVlmId", Rule: pattern(".*", "text").oneWord(), in: volume,
-			Help:       "Name of the backing volume, instead of the name derived from the resource name and volume number",
-			Deprecated: "It has no effect: backing volumes are named after the resource and volume number."},
+		{
+			Key:  "OverrideVlmId",
+			Rule: pattern(".*", "text").oneWord(),
+			in:   volume,
+			Help: "Name of the backing volume, instead of the name derived from the resource name and " +
+				"volume number",
+			Deprecated: "It has no effect: backing volumes are named after the resource and volume number.",
+		},
 	}
 }

@@ -2,7 +2,9 @@ package prop
 
 // noScriptAdvice explains why scripts are rejected: placement must not depend on the output of an external
 // process (ADR 7).
-const noScriptAdvice = "The placer does not run scripts. Use the properties 'Autoplacer/Weights/…' to rank pools, 'AutoplaceTarget' to exclude nodes and pools, or 'Aux/…' on nodes together with resource group filters (replicas_on_same, replicas_on_different, node and pool lists)."
+const noScriptAdvice = "The placer does not run scripts. Use the properties 'Autoplacer/Weights/…' to rank pools, " +
+	"'AutoplaceTarget' to exclude nodes and pools, or 'Aux/…' on nodes together with resource group filters " +
+	"(replicas_on_same, replicas_on_different, node and pool lists)."
 
 // autoplacerTable returns the properties that guide the selection of nodes and pools.
 func autoplacerTable() []Property {
@@ -23,9 +25,14 @@ func autoplacerTable() []Property {
 		{Key: "Autoplacer/MaxThroughput", Rule: integer(), Unit: "bytes/second", in: ctrl | node | pool,
 			Help:       "Throughput that a storage pool can deliver",
 			Deprecated: "It has no effect: the placer does not consider throughput."},
-		{Key: "Autoplacer/MinThinFreeSpace", Default: "10%", in: ctrl | node | pool | def,
-			Rule: pattern(`(\d+(?:[.]\d+)?)\s*([kKmMgGtT](?:i[bB]|[bB])?|[bB]|[sS]|%|)`, "a size such as 50GiB, or a percentage of the pool such as 10%"),
-			Help: "Minimum physical free space that a thin pool needs to receive new volumes"},
+		{
+			Key:     "Autoplacer/MinThinFreeSpace",
+			Default: "10%",
+			in:      ctrl | node | pool | def,
+			Rule: pattern(`(\d+(?:[.]\d+)?)\s*([kKmMgGtT](?:i[bB]|[bB])?|[bB]|[sS]|%|)`,
+				"a size such as 50GiB, or a percentage of the pool such as 10%"),
+			Help: "Minimum physical free space that a thin pool needs to receive new volumes",
+		},
 		{Key: "AutoplaceTarget", Rule: trueFalse(), Default: "true", in: ctrl | node | pool,
 			Help: "Whether automatic placement may choose the node or storage pool; manual placement is not affected"},
 	}

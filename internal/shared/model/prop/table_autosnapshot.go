@@ -13,9 +13,14 @@ func autoSnapshotTable() []Property {
 			Help: "Number of days for which one automatic snapshot per day is additionally kept"},
 		{Key: "AutoSnapshot/KeepWeekly", Rule: integer(), Default: "0", Unit: "weeks", in: ctrl | def,
 			Help: "Number of weeks for which one automatic snapshot per week is additionally kept"},
-		{Key: "AutoSnapshot/Prefix", Default: "autoSnap", in: ctrl | def,
-			Rule: pattern(`[a-zA-Z_][a-zA-Z0-9_-]{1,42}`, "2 to 43 letters, digits, '_' or '-', starting with a letter or '_'"),
-			Help: "Name prefix of automatic snapshots"},
+		{
+			Key:     "AutoSnapshot/Prefix",
+			Default: "autoSnap",
+			in:      ctrl | def,
+			Rule: pattern(`[a-zA-Z_][a-zA-Z0-9_-]{1,42}`,
+				"2 to 43 letters, digits, '_' or '-', starting with a letter or '_'"),
+			Help: "Name prefix of automatic snapshots",
+		},
 		{Key: "AutoSnapshot/NextAutoId", Rule: integer(), in: ctrl | def,
 			Help: "Number of the next automatic snapshot"},
 		{Key: "CopyAllSnaps", Rule: trueFalse(), in: ctrl | def,
@@ -24,12 +29,30 @@ func autoSnapshotTable() []Property {
 		{Key: "CopyAllSnapsOnEvacuate", Rule: trueFalse(), Default: "true", in: ctrl | node,
 			Help:       "Whether snapshots are moved when a node is evacuated",
 			Deprecated: "It has no effect: snapshots stay on the nodes that took them."},
-		{Key: "Snapshot/MaxPause", Rule: between(1, 60), Default: "10", Unit: "seconds", in: ctrl | def,
-			Help: "Maximum time for which writes are suspended while a snapshot is taken; a snapshot that takes longer fails"},
-		{Key: "Snapshot/FreezeFileSystem", Rule: trueFalse(), Default: "true", in: ctrl | def,
-			Help: "Whether the satellite freezes mounted ext4 and XFS file systems for snapshots; LVM and DRBD 9.3 always do"},
-		{Key: "Snapshot/BalanceAfterRestore", Rule: trueFalse(), in: ctrl | def,
-			Help:       "Whether a restored resource gets an extra replica, so that balancing can move it off full nodes",
-			Deprecated: "It has no effect: a restore adds no extra replica."},
+		{
+			Key:     "Snapshot/MaxPause",
+			Rule:    between(1, 60),
+			Default: "10",
+			Unit:    "seconds",
+			in:      ctrl | def,
+			Help: "Maximum time for which writes are suspended while a snapshot is taken; " +
+				"a snapshot that takes longer fails",
+		},
+		{
+			Key:     "Snapshot/FreezeFileSystem",
+			Rule:    trueFalse(),
+			Default: "true",
+			in:      ctrl | def,
+			Help: "Whether the satellite freezes mounted ext4 and XFS file systems for snapshots; " +
+				"LVM and DRBD 9.3 always do",
+		},
+		{
+			Key:  "Snapshot/BalanceAfterRestore",
+			Rule: trueFalse(),
+			in:   ctrl | def,
+			Help: "Whether a restored resource gets an extra replica, " +
+				"so that balancing can move it off full nodes",
+			Deprecated: "It has no effect: a restore adds no extra replica.",
+		},
 	}
 }

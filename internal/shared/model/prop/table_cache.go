@@ -6,8 +6,13 @@ const cacheClasses = ctrl | node | def | volume
 // cacheTable returns the options of the dm-cache layer.
 func cacheTable() []Property {
 	return []Property{
-		{Key: "Cache/OpMode", Rule: oneOf("writeback", "writethrough", "passthrough"), Default: "writethrough", in: cacheClasses,
-			Help: "Operating mode, which determines when writes reach the slow device"},
+		{
+			Key:     "Cache/OpMode",
+			Rule:    oneOf("writeback", "writethrough", "passthrough"),
+			Default: "writethrough",
+			in:      cacheClasses,
+			Help:    "Operating mode, which determines when writes reach the slow device",
+		},
 		{Key: "Cache/MetaPool", Rule: poolName(), in: cacheClasses,
 			Help: "Storage pool of the cache metadata; the cache's own pool if not set"},
 		{Key: "Cache/Metasize", Rule: cacheSize(), Default: "12288", Unit: "KiB or %", in: cacheClasses,

@@ -1,7 +1,9 @@
 package prop
 
 // noResyncChainsAdvice explains why automatic resync-after chains are rejected (ADR 6).
-const noResyncChainsAdvice = "Resyncs are not ordered automatically. Make one volume wait for another with 'DrbdOptions/Disk/resync-after' (resource/volume), or limit the resync rate with 'DrbdOptions/PeerDevice/c-max-rate'."
+const noResyncChainsAdvice = "Resyncs are not ordered automatically. Make one volume wait for another with " +
+	"'DrbdOptions/Disk/resync-after' (resource/volume), " +
+	"or limit the resync rate with 'DrbdOptions/PeerDevice/c-max-rate'."
 
 // drbdAutoTable returns the properties that control the controller's automatic management of DRBD.
 func drbdAutoTable() []Property {
@@ -15,8 +17,15 @@ func drbdAutoTable() []Property {
 			Help: "Time after which a diskless replica that is in use becomes diskful"},
 		{Key: "DrbdOptions/auto-diskful-allow-cleanup", Rule: trueFalse(), Default: "true", in: ctrl | node | def | res,
 			Help: "Whether a surplus replica may be deleted after a diskless replica has become diskful"},
-		{Key: "DrbdOptions/auto-resync-after-disable", Rule: trueFalse(), Default: "true", in: ctrl,
-			Help: "Whether automatic ordering of resyncs within a pool is disabled; it always is", Only: "true", Rejected: noResyncChainsAdvice},
+		{
+			Key:      "DrbdOptions/auto-resync-after-disable",
+			Rule:     trueFalse(),
+			Default:  "true",
+			in:       ctrl,
+			Help:     "Whether automatic ordering of resyncs within a pool is disabled; it always is",
+			Only:     "true",
+			Rejected: noResyncChainsAdvice,
+		},
 		{Key: "DrbdOptions/auto-verify-algo-disable", Rule: trueFalse(), in: ctrl | def,
 			Help: "Whether automatic selection of the verify algorithm is disabled"},
 		{Key: "DrbdOptions/auto-verify-algo-allowed-user-list", in: ctrl, Rule: text(),
@@ -35,8 +44,13 @@ func drbdAutoTable() []Property {
 			Help: "Initial DRBD generation ID of replicas that skip the initial sync"},
 		{Key: "DrbdOptions/SkipDisk", Rule: oneOf("True"), in: ctrl | node | pool | def | res,
 			Help: "Keeps the backing disk detached; set when the disk fails, and deleted to attach it again"},
-		{Key: "DrbdOptions/ExactSize", Rule: trueFalse(), in: def,
-			Help: "Whether the DRBD device has exactly the size of the volume definition, even if the backing disks are larger"},
+		{
+			Key:  "DrbdOptions/ExactSize",
+			Rule: trueFalse(),
+			in:   def,
+			Help: "Whether the DRBD device has exactly the size of the volume definition, " +
+				"even if the backing disks are larger",
+		},
 		{Key: "DrbdOptions/ForceInitialSync", Rule: trueFalse(), Default: "false", in: ctrl | def,
 			Help: "Whether new resources perform a full initial sync even on thin storage"},
 		{Key: "Holdfast/Doctor/AutoHeal", Rule: trueFalse(), Default: "true", in: ctrl | def,
@@ -53,8 +67,13 @@ func drbdEvictionTable() []Property {
 			Help: "Time after which an offline node is evicted"},
 		{Key: "DrbdOptions/AutoEvictMaxDisconnectedNodes", Rule: between(0, 100), Default: "34", Unit: "%", in: ctrl,
 			Help: "No node is evicted while more than this percentage of nodes is offline"},
-		{Key: "DrbdOptions/AutoEvictMinReplicaCount", Rule: integer(), Default: "place count of the resource group", in: ctrl | def,
-			Help: "Number of replicas that an eviction restores"},
+		{
+			Key:     "DrbdOptions/AutoEvictMinReplicaCount",
+			Rule:    integer(),
+			Default: "place count of the resource group",
+			in:      ctrl | def,
+			Help:    "Number of replicas that an eviction restores",
+		},
 		{Key: "DrbdOptions/AutoEvictAllowEviction", Rule: trueFalse(), Default: "true", in: ctrl | node,
 			Help: "Whether offline nodes are evicted automatically"},
 	}

@@ -6,7 +6,8 @@ import "github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 // See toolopt.Handler.
 func handler() Rule {
 	r := text()
-	r.description = "the absolute path of an executable, followed by plain arguments; an executable that is not part of drbd-utils must be listed as a handler in each node's linstor_satellite.toml"
+	r.description = "the absolute path of an executable, followed by plain arguments; " +
+		"an executable that is not part of drbd-utils must be listed as a handler in each node's linstor_satellite.toml"
 	r.validate = func(line string) error {
 		if line == "" {
 			return nil

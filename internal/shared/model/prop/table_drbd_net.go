@@ -4,10 +4,19 @@ package prop
 func drbdNetTable() []Property {
 	const ns, in = "DrbdOptions/Net/", ctrl | def | conn
 	return []Property{
-		{Key: ns + "after-sb-0pri", Rule: oneOf("disconnect", "discard-younger-primary", "discard-older-primary", "discard-zero-changes", "discard-least-changes", "discard-local", "discard-remote"), in: in,
-			Help: "Split-brain recovery policy if neither node is Primary"},
-		{Key: ns + "after-sb-1pri", Rule: oneOf("disconnect", "consensus", "discard-secondary", "call-pri-lost-after-sb", "violently-as0p"), in: in,
-			Help: "Split-brain recovery policy if one node is Primary"},
+		{
+			Key: ns + "after-sb-0pri",
+			Rule: oneOf("disconnect", "discard-younger-primary", "discard-older-primary", "discard-zero-changes",
+				"discard-least-changes", "discard-local", "discard-remote"),
+			in:   in,
+			Help: "Split-brain recovery policy if neither node is Primary",
+		},
+		{
+			Key:  ns + "after-sb-1pri",
+			Rule: oneOf("disconnect", "consensus", "discard-secondary", "call-pri-lost-after-sb", "violently-as0p"),
+			in:   in,
+			Help: "Split-brain recovery policy if one node is Primary",
+		},
 		{Key: ns + "after-sb-2pri", Rule: oneOf("disconnect", "call-pri-lost-after-sb", "violently-as0p"), in: in,
 			Help: "Split-brain recovery policy if both nodes are Primary"},
 		{Key: ns + "allow-remote-read", Rule: yesNo(), Default: "yes", in: in,
@@ -34,8 +43,12 @@ func drbdNetTable() []Property {
 			Help: "Policy for writes on a congested connection"},
 		{Key: ns + "protocol", Rule: oneOf("A", "B", "C"), in: in,
 			Help: "When a write completes: once it is sent to (A), received by (B) or written by (C) the peer"},
-		{Key: ns + "rr-conflict", Rule: oneOf("disconnect", "call-pri-lost", "violently", "retry-connect", "auto-discard"), in: in,
-			Help: "Policy if a resync would overwrite data that is in use"},
+		{
+			Key:  ns + "rr-conflict",
+			Rule: oneOf("disconnect", "call-pri-lost", "violently", "retry-connect", "auto-discard"),
+			in:   in,
+			Help: "Policy if a resync would overwrite data that is in use",
+		},
 		{Key: ns + "use-rle", Rule: yesNo(), Default: "yes", in: in,
 			Help: "Whether bitmaps are compressed for transfer"},
 		{Key: ns + "verify-alg", in: in,

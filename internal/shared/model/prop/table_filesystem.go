@@ -6,7 +6,8 @@ import "github.com/holdfast-storage/holdfast/internal/shared/model/toolopt"
 // set by a separate property.
 func mkfsOptions() Rule {
 	r := text()
-	r.description = "options of mkfs.ext4 (" + toolopt.MkfsExt4().Allowed() + ") or mkfs.xfs (" + toolopt.MkfsXfs().Allowed() + ")"
+	r.description = "options of mkfs.ext4 (" + toolopt.MkfsExt4().Allowed() + ") or mkfs.xfs (" + toolopt.MkfsXfs().
+		Allowed() + ")"
 	r.validate = toolopt.CheckMkfs
 	return r
 }
@@ -28,10 +29,26 @@ func fileSystemTable() []Property {
 func luksTable() []Property {
 	const in = ctrl | node | pool | def | res | volume
 	return []Property{
-		{Key: "StorDriver/LuksFormatOptions", Rule: optionsOf(toolopt.LuksFormat()).asText(), in: in, Help: "Additional arguments for cryptsetup luksFormat"},
-		{Key: "StorDriver/LuksOpenOptions", Rule: optionsOf(toolopt.LuksOpen()).asText(), in: in, Help: "Additional arguments for cryptsetup open"},
+		{
+			Key:  "StorDriver/LuksFormatOptions",
+			Rule: optionsOf(toolopt.LuksFormat()).asText(),
+			in:   in,
+			Help: "Additional arguments for cryptsetup luksFormat",
+		},
+		{
+			Key:  "StorDriver/LuksOpenOptions",
+			Rule: optionsOf(toolopt.LuksOpen()).asText(),
+			in:   in,
+			Help: "Additional arguments for cryptsetup open",
+		},
 		{Key: "Luks/AllowDiscards", Rule: trueFalse(), Default: "false", in: in,
 			Help: "Whether discards pass through the encryption layer, which reveals which blocks are free"},
-		{Key: "Encryption/Passphrase", Rule: text(), in: volume, Secret: true, Help: "Passphrase of the volume, instead of a generated passphrase"},
+		{
+			Key:    "Encryption/Passphrase",
+			Rule:   text(),
+			in:     volume,
+			Secret: true,
+			Help:   "Passphrase of the volume, instead of a generated passphrase",
+		},
 	}
 }

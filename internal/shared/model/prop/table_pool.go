@@ -29,9 +29,33 @@ func oversubscriptionTable() []Property {
 func throttleTable() []Property {
 	const in = ctrl | node | poolDef | pool | def | res | volume | vol
 	return []Property{
-		{Key: "sys/fs/blkio_throttle_read", Rule: integer(), Unit: "bytes/second", in: in, Help: "Read bandwidth limit of a device"},
-		{Key: "sys/fs/blkio_throttle_write", Rule: integer(), Unit: "bytes/second", in: in, Help: "Write bandwidth limit of a device"},
-		{Key: "sys/fs/blkio_throttle_read_iops", Rule: integer(), Unit: "operations/second", in: in, Help: "Read IOPS limit of a device"},
-		{Key: "sys/fs/blkio_throttle_write_iops", Rule: integer(), Unit: "operations/second", in: in, Help: "Write IOPS limit of a device"},
+		{
+			Key:  "sys/fs/blkio_throttle_read",
+			Rule: integer(),
+			Unit: "bytes/second",
+			in:   in,
+			Help: "Read bandwidth limit of a device",
+		},
+		{
+			Key:  "sys/fs/blkio_throttle_write",
+			Rule: integer(),
+			Unit: "bytes/second",
+			in:   in,
+			Help: "Write bandwidth limit of a device",
+		},
+		{
+			Key:  "sys/fs/blkio_throttle_read_iops",
+			Rule: integer(),
+			Unit: "operations/second",
+			in:   in,
+			Help: "Read IOPS limit of a device",
+		},
+		{
+			Key:  "sys/fs/blkio_throttle_write_iops",
+			Rule: integer(),
+			Unit: "operations/second",
+			in:   in,
+			Help: "Write IOPS limit of a device",
+		},
 	}
 }

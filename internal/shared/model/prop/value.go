@@ -77,7 +77,9 @@ func acceptText(value string) (normalized, problem string) {
 
 // acceptLines accepts multi-line text.
 func acceptLines(value string) (normalized, problem string) {
-	if strings.ContainsFunc(value, func(c rune) bool { return toolopt.IsControl(c) && !strings.ContainsRune("\n\r\t", c) }) {
+	if strings.ContainsFunc(value, func(c rune) bool {
+		return toolopt.IsControl(c) && !strings.ContainsRune("\n\r\t", c)
+	}) {
 		return "", "it contains a control character that is neither a line break nor a tab"
 	}
 	return value, ""
@@ -163,8 +165,8 @@ func (r *Rule) acceptScaled(value string) (normalized, problem string) {
 	high, low := bits.Mul64(n, unit)
 	minHigh, minLow := bits.Mul64(uint64(r.Min), base)
 	maxHigh, maxLow := bits.Mul64(uint64(r.Max), base)
-	tooSmall := high < minHigh || high == minHigh && low < minLow
-	tooLarge := high > maxHigh || high == maxHigh && low > maxLow
+	tooSmall := high < minHigh || (high == minHigh && low < minLow)
+	tooLarge := high > maxHigh || (high == maxHigh && low > maxLow)
 	if tooSmall || tooLarge {
 		return "", "it is out of range"
 	}

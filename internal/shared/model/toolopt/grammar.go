@@ -132,14 +132,16 @@ func (g *Grammar) parseOption(name, value string, attached bool, after []string)
 	case o.value == nil:
 		return Option{Name: o.names[0]}, 1, nil
 	case !attached && len(after) == 0:
-		return Option{}, 0, fmt.Errorf("the option %s of %s has no value; it takes %s", name, g.Tool, o.value.description)
+		return Option{}, 0, fmt.Errorf("the option %s of %s has no value; it takes %s",
+			name, g.Tool, o.value.description)
 	}
 	used := 1
 	if !attached {
 		value, used = after[0], 2
 	}
 	if !o.value.valid(value) {
-		return Option{}, 0, fmt.Errorf("%q is not a valid value for the option %s of %s; it takes %s", value, name, g.Tool, o.value.description)
+		return Option{}, 0, fmt.Errorf("%q is not a valid value for the option %s of %s; it takes %s",
+			value, name, g.Tool, o.value.description)
 	}
 	return Option{Name: o.names[0], Value: value, hasValue: true}, used, nil
 }

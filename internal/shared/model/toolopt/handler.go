@@ -12,8 +12,10 @@ import (
 // node or modifies a volume.
 func Handlers() []string {
 	const dir = "/usr/lib/drbd/"
-	return []string{dir + "notify-io-error.sh", dir + "notify-out-of-sync.sh", dir + "notify-pri-lost-after-sb.sh", dir + "notify-pri-lost.sh",
-		dir + "notify-pri-on-incon-degr.sh", dir + "notify-split-brain.sh", dir + "crm-fence-peer.sh", dir + "crm-fence-peer.9.sh",
+	return []string{dir + "notify-io-error.sh", dir + "notify-out-of-sync.sh", dir + "notify-pri-lost-after-sb.sh",
+		dir + "notify-pri-lost.sh",
+		dir + "notify-pri-on-incon-degr.sh", dir + "notify-split-brain.sh", dir + "crm-fence-peer.sh",
+		dir + "crm-fence-peer.9.sh",
 		dir + "crm-unfence-peer.sh", dir + "crm-unfence-peer.9.sh"}
 }
 
@@ -26,8 +28,10 @@ func Handler(line string) (executable string, err error) {
 	case !isExecutablePath(executable):
 		return "", errors.New("it does not start with the absolute path of an executable")
 	case slices.ContainsFunc(words[1:], func(w string) bool { return !allRunes(w, isPlain) }):
-		return "", errors.New("the arguments contain characters other than letters, digits and _ . : , + = @ -; put them into a script on the nodes")
-	case slices.Contains(Handlers(), executable) && strings.HasPrefix(path.Base(executable), "notify-") && strings.Contains(line, " -"):
+		return "", errors.New("the arguments contain characters other than letters, digits and _ . : , + = @ -; " +
+			"put them into a script on the nodes")
+	case slices.Contains(Handlers(), executable) && strings.HasPrefix(path.Base(executable), "notify-") &&
+		strings.Contains(line, " -"):
 		// The scripts pass their argument to mail, and some implementations of mail have options that run
 		// commands.
 		return "", errors.New("the script accepts only an email address")

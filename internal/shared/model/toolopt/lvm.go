@@ -12,7 +12,8 @@ var (
 func lvLayoutOptions() [][]option {
 	return [][]option{
 		taking(number(), "--stripes|-i", "--mirrors|-m"),
-		taking(size(), "--stripesize|-I", "--regionsize|-R", "--chunksize|-c", "--minrecoveryrate", "--maxrecoveryrate"),
+		taking(size(), "--stripesize|-I", "--regionsize|-R", "--chunksize|-c", "--minrecoveryrate",
+			"--maxrecoveryrate"),
 		taking(yesNo, "--contiguous|-C", "--errorwhenfull", "--autobackup|-A", "--setautoactivation"),
 		taking(alloc, "--alloc"),
 		taking(oneOf("passdown", "nopassdown", "ignore"), "--discards"),
@@ -24,7 +25,8 @@ func lvLayoutOptions() [][]option {
 
 // Lvcreate returns the grammar for creating a volume.
 func Lvcreate() *Grammar {
-	return newGrammar("lvcreate", append(lvLayoutOptions(), taking(yesNo, "--wipesignatures|-W", "--zero|-Z"), taking(layouts, "--type"))...)
+	return newGrammar("lvcreate", append(lvLayoutOptions(), taking(yesNo, "--wipesignatures|-W", "--zero|-Z"),
+		taking(layouts, "--type"))...)
 }
 
 // LvcreateSnapshot returns the grammar for creating a snapshot of a thin volume.
@@ -34,8 +36,9 @@ func LvcreateSnapshot() *Grammar {
 
 // LvcreatePool returns the grammar for creating a thin pool on new devices.
 func LvcreatePool() *Grammar {
-	return newGrammar("lvcreate --type thin-pool", append(lvLayoutOptions(), taking(yesNo, "--zero|-Z", "--poolmetadataspare"),
-		taking(size(), "--extents|-l", "--size|-L", "--poolmetadatasize"))...)
+	return newGrammar("lvcreate --type thin-pool",
+		append(lvLayoutOptions(), taking(yesNo, "--zero|-Z", "--poolmetadataspare"),
+			taking(size(), "--extents|-l", "--size|-L", "--poolmetadatasize"))...)
 }
 
 // Pvs returns the grammar for selecting and sorting physical volumes.

@@ -7,10 +7,13 @@ import "strings"
 func LuksFormat() *Grammar {
 	return newGrammar("cryptsetup luksFormat",
 		taking(&value{"a cipher such as aes-xts-plain64", func(s string) bool {
-			return s != "" && s[0] != '-' && allRunes(s, func(c rune) bool { return IsWord(string(c)) || strings.ContainsRune("-()", c) })
+			return s != "" && s[0] != '-' && allRunes(s, func(c rune) bool {
+				return IsWord(string(c)) || strings.ContainsRune("-()", c)
+			})
 		}}, "--cipher|-c", "--keyslot-cipher"),
 		taking(word(), "--hash|-h", "--pbkdf"),
-		taking(number(), "--key-size|-s", "--keyslot-key-size", "--iter-time|-i", "--pbkdf-force-iterations", "--pbkdf-memory", "--pbkdf-parallel",
+		taking(number(), "--key-size|-s", "--keyslot-key-size", "--iter-time|-i", "--pbkdf-force-iterations",
+			"--pbkdf-memory", "--pbkdf-parallel",
 			"--sector-size", "--key-slot|-S", "--offset|-o", "--timeout|-t"),
 		taking(size(), "--luks2-metadata-size", "--luks2-keyslots-size"),
 		taking(nil, "--use-random", "--use-urandom"))
@@ -19,11 +22,13 @@ func LuksFormat() *Grammar {
 // LuksOpen returns the grammar for opening an encrypted volume.
 func LuksOpen() *Grammar {
 	return newGrammar("cryptsetup open", taking(number(), "--key-slot|-S", "--timeout|-t"),
-		taking(nil, "--allow-discards", "--disable-keyring", "--perf-no_read_workqueue", "--perf-no_write_workqueue", "--perf-same_cpu_crypt",
+		taking(nil, "--allow-discards", "--disable-keyring", "--perf-no_read_workqueue", "--perf-no_write_workqueue",
+			"--perf-same_cpu_crypt",
 			"--perf-submit_from_crypt_cpus", "--perf-high_priority", "--serialize-memory-hard-pbkdf"))
 }
 
 // Writecache returns the grammar for the dm-writecache arguments that have no dedicated property.
 func Writecache() *Grammar {
-	return newGrammar("dm-writecache", taking(number(), "max_age", "pause_writeback"), taking(nil, "cleaner", "metadata_only"))
+	return newGrammar("dm-writecache", taking(number(), "max_age", "pause_writeback"),
+		taking(nil, "cleaner", "metadata_only"))
 }

@@ -7,8 +7,10 @@ import "fmt"
 func MkfsExt4() *Grammar {
 	return newGrammar("mkfs.ext4",
 		taking(size(), "-b", "-C", "-G", "-g", "-I", "-i", "-N"),
-		taking(pairs("encoding", "encoding_flags", "hash_seed", "lazy_itable_init", "lazy_journal_init", "mmp_update_interval", "stride", "stripe_width",
-			"stripe-width", "resize", "packed_meta_blocks", "num_backup_sb", "root_owner", "root_perms", "assume_storage_prezeroed", "discard", "nodiscard",
+		taking(pairs("encoding", "encoding_flags", "hash_seed", "lazy_itable_init", "lazy_journal_init",
+			"mmp_update_interval", "stride", "stripe_width",
+			"stripe-width", "resize", "packed_meta_blocks", "num_backup_sb", "root_owner", "root_perms",
+			"assume_storage_prezeroed", "discard", "nodiscard",
 			"quotatype", "orphan_file_size"), "-E"),
 		taking(pairs("size", "location", "fast_commit_size"), "-J"),
 		taking(&value{"a percentage", func(s string) bool { return size().valid(s) }}, "-m"),
@@ -19,11 +21,14 @@ func MkfsExt4() *Grammar {
 func MkfsXfs() *Grammar {
 	return newGrammar("mkfs.xfs",
 		taking(pairs("size", "log"), "-b", "-s"),
-		taking(pairs("agcount", "agsize", "concurrency", "cowextsize", "daxinherit", "extszinherit", "noalign", "projinherit", "rtinherit", "su", "sunit",
+		taking(pairs("agcount", "agsize", "concurrency", "cowextsize", "daxinherit", "extszinherit", "noalign",
+			"projinherit", "rtinherit", "su", "sunit",
 			"sw", "swidth"), "-d"),
-		taking(pairs("align", "attr", "exchange", "maxpct", "nrext64", "perblock", "projid32bit", "size", "sparse"), "-i"),
+		taking(pairs("align", "attr", "exchange", "maxpct", "nrext64", "perblock", "projid32bit", "size", "sparse"),
+			"-i"),
 		taking(pairs("agnum", "concurrency", "internal", "lazy-count", "size", "su", "sunit", "version"), "-l"),
-		taking(pairs("autofsck", "bigtime", "crc", "finobt", "inobtcount", "metadir", "reflink", "rmapbt", "uuid"), "-m"),
+		taking(pairs("autofsck", "bigtime", "crc", "finobt", "inobtcount", "metadir", "reflink", "rmapbt", "uuid"),
+			"-m"),
 		taking(pairs("ftype", "size", "version", "parent"), "-n"),
 		taking(label(), "-L"), taking(nil, "-K", "-q"))
 }

@@ -19,7 +19,9 @@ func number() *value {
 // size accepts a number with a unit or a percentage. The tool interprets the unit.
 func size() *value {
 	return &value{"a size", func(s string) bool {
-		return s != "" && isDigit(rune(s[0])) && allRunes(s, func(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune(".%", c) })
+		return s != "" && isDigit(rune(s[0])) && allRunes(s, func(c rune) bool {
+			return isDigit(c) || isLetter(c) || strings.ContainsRune(".%", c)
+		})
 	}}
 }
 
@@ -50,7 +52,7 @@ func pairs(keys ...string) *value {
 	return &value{"a list of " + strings.Join(keys, ", ") + ", each with its value", func(s string) bool {
 		for p := range strings.SplitSeq(s, ",") {
 			key, v, hasValue := strings.Cut(p, "=")
-			if !slices.Contains(keys, key) || hasValue && !IsWord(v) {
+			if !slices.Contains(keys, key) || (hasValue && !IsWord(v)) {
 				return false
 			}
 		}
@@ -60,7 +62,9 @@ func pairs(keys ...string) *value {
 
 // IsWord reports whether s is a non-empty plain word that does not start with '-'.
 func IsWord(s string) bool {
-	return s != "" && s[0] != '-' && allRunes(s, func(c rune) bool { return isDigit(c) || isLetter(c) || strings.ContainsRune("_.:,+^%=@-", c) })
+	return s != "" && s[0] != '-' && allRunes(s, func(c rune) bool {
+		return isDigit(c) || isLetter(c) || strings.ContainsRune("_.:,+^%=@-", c)
+	})
 }
 
 func allRunes(s string, ok func(rune) bool) bool {
@@ -70,17 +74,18 @@ func allRunes(s string, ok func(rune) bool) bool {
 func isDigit(c rune) bool { return c >= '0' && c <= '9' }
 
 func isLower(c rune) bool  { return c >= 'a' && c <= 'z' }
-func isLetter(c rune) bool { return isLower(c) || c >= 'A' && c <= 'Z' }
+func isLetter(c rune) bool { return isLower(c) || (c >= 'A' && c <= 'Z') }
 
 func isPrintable(s string) bool { return !strings.ContainsFunc(s, IsControl) }
 
 // IsControl reports whether c is an ASCII or Latin-1 control character, which a terminal would interpret
 // instead of displaying it.
-func IsControl(c rune) bool { return c < ' ' || c >= 0x7f && c < 0xa0 }
+func IsControl(c rune) bool { return c < ' ' || (c >= 0x7f && c < 0xa0) }
 
 // systemDirectories lists the top-level directories of the operating system. The empty name is the root
 // directory itself.
-var systemDirectories = []string{"", "bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "libx32", "proc", "root", "run", "sbin", "sys", "usr"}
+var systemDirectories = []string{"", "bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "libx32", "proc", "root",
+	"run", "sbin", "sys", "usr"}
 
 // IsSystemDirectory reports whether a path is in a directory of the operating system. Pools must not store
 // files there, and nothing may be mounted there.

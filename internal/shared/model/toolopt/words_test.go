@@ -30,7 +30,7 @@ func TestSplitWords(t *testing.T) {
 		if d := cmp.Diff(tc.want, got); d != "" {
 			t.Errorf("SplitWords(%q): %s", tc.line, d)
 		}
-		if (err != nil) != (tc.err != "") || err != nil && err.Error() != tc.err {
+		if (err != nil) != (tc.err != "") || (err != nil && err.Error() != tc.err) {
 			t.Errorf("SplitWords(%q): error %v, want %q", tc.line, err, tc.err)
 		}
 	}

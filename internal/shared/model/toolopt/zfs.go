@@ -7,13 +7,15 @@ import (
 
 // datasetProperties lists the allowed properties that zvols and file systems have in common. None of them
 // sets a mount point or a key location.
-var datasetProperties = []string{"checksum", "compression", "copies", "dedup", "encryption", "logbias", "prefetch", "primarycache", "redundant_metadata",
+var datasetProperties = []string{"checksum", "compression", "copies", "dedup", "encryption", "logbias", "prefetch",
+	"primarycache", "redundant_metadata",
 	"refreservation", "reservation", "secondarycache", "snapdev", "snapshot_limit", "sync"}
 
 // zfsProperty accepts NAME=VALUE, where NAME is one of the native properties or a user property, which has a
 // colon in its name.
 func zfsProperty(native ...string) *value {
-	return &value{"NAME=VALUE with one of " + strings.Join(native, ", ") + ", or a user property such as com.example:owner=x",
+	return &value{"NAME=VALUE with one of " + strings.Join(native, ", ") +
+		", or a user property such as com.example:owner=x",
 		func(s string) bool {
 			name, v, hasValue := strings.Cut(s, "=")
 			if module, _, isUserProperty := strings.Cut(name, ":"); isUserProperty {
@@ -27,7 +29,8 @@ func zfsProperty(native ...string) *value {
 
 // ZfsCreate returns the grammar for creating a volume.
 func ZfsCreate() *Grammar {
-	return newGrammar("zfs create", taking(size(), "-b"), taking(nil, "-s"), taking(zfsProperty(append([]string{"volblocksize", "volmode", "volthreading"}, datasetProperties...)...), "-o"))
+	return newGrammar("zfs create", taking(size(), "-b"), taking(nil, "-s"),
+		taking(zfsProperty(append([]string{"volblocksize", "volmode", "volthreading"}, datasetProperties...)...), "-o"))
 }
 
 // ZfsSnapshot returns the grammar for creating a snapshot.
@@ -36,17 +39,19 @@ func ZfsSnapshot() *Grammar { return newGrammar("zfs snapshot", taking(zfsProper
 // ZpoolCreate returns the grammar for creating a zpool. It does not cover the RAID level.
 func ZpoolCreate() *Grammar {
 	mount := &value{"none, legacy or a directory outside the system directories", isMountPoint}
-	names := append([]string{"acltype", "atime", "dnodesize", "recordsize", "relatime", "special_small_blocks", "xattr"}, datasetProperties...)
+	names := append([]string{"acltype", "atime", "dnodesize", "recordsize", "relatime", "special_small_blocks",
+		"xattr"}, datasetProperties...)
 	rootProperty := zfsProperty(names...)
 	root := &value{rootProperty.description + ", or mountpoint", func(s string) bool {
 		mountPoint, ok := strings.CutPrefix(s, "mountpoint=")
-		return ok && isMountPoint(mountPoint) || rootProperty.valid(s)
+		return (ok && isMountPoint(mountPoint)) || rootProperty.valid(s)
 	}}
 	pool := &value{"NAME=VALUE with a pool property", func(s string) bool {
 		name, v, _ := strings.Cut(s, "=")
 		isFeature := strings.HasPrefix(name, "feature@") && IsWord(name[len("feature@"):])
 		return IsWord(v) && (isFeature ||
-			slices.Contains([]string{"ashift", "autoexpand", "autoreplace", "autotrim", "comment", "compatibility", "failmode", "listsnapshots", "multihost"}, name))
+			slices.Contains([]string{"ashift", "autoexpand", "autoreplace", "autotrim", "comment", "compatibility",
+				"failmode", "listsnapshots", "multihost"}, name))
 	}}
 	return newGrammar("zpool create", taking(pool, "-o"), taking(root, "-O"), taking(mount, "-m"), taking(nil, "-d"))
 }

@@ -75,14 +75,18 @@ func File(t *model.Target, d *model.Definition, numbers []int) string {
 		return "/dev/drbd" + strconv.Itoa(v.Minor)
 	}
 	served := *t
-	served.Volumes = slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return !slices.Contains(numbers, v.Number) })
+	served.Volumes = slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool {
+		return !slices.Contains(numbers, v.Number)
+	})
 	targetAs := "Requires"
 	if t.Kind == model.TargetNFS {
 		targetAs = "BindsTo"
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n[[promoter]]\n\n[promoter.metadata]\n%s = 1\n\n[promoter.resources.%s]\n", snippet.GatewayKey, d.Name)
-	fmt.Fprintf(&b, "runner = \"systemd\"\nstop-services-on-exit = true\non-drbd-demote-failure = \"reboot-immediate\"\ntarget-as = %s\nstart = [\n", quoted(targetAs))
+	fmt.Fprintf(&b, "\n[[promoter]]\n\n[promoter.metadata]\n%s = 1\n\n[promoter.resources.%s]\n",
+		snippet.GatewayKey, d.Name)
+	fmt.Fprintf(&b, "runner = \"systemd\"\nstop-services-on-exit = true\n"+
+		"on-drbd-demote-failure = \"reboot-immediate\"\ntarget-as = %s\nstart = [\n", quoted(targetAs))
 	for _, a := range agents(&served, dev) {
 		fmt.Fprintf(&b, "  %s,\n", quoted(a.String()))
 	}
@@ -174,14 +178,24 @@ func splitCIDR(cidr string) (ip, bits string) {
 
 // mountPrivate returns the agent that mounts volume 0.
 func mountPrivate(t *model.Target, dev device) agent {
-	return agent{"Filesystem", "fs_cluster_private", map[string]string{"device": dev(0), "directory": privateDir + t.Definition, "fstype": PrivateFileSystem, "run_fsck": "no"}}
+	return agent{"Filesystem", "fs_cluster_private", map[string]string{
+		"device":    dev(0),
+		"directory": privateDir + t.Definition,
+		"fstype":    PrivateFileSystem,
+		"run_fsck":  "no",
+	}}
 }
 
 // block returns the agent that blocks a port during a failover. The agent that unblock returns opens the port
 // and sends TCP tickle ACKs, so that waiting clients reconnect.
 func block(name, cidr string, port int) agent {
 	ip, _ := splitCIDR(cidr)
-	return agent{"portblock", name, map[string]string{"ip": ip, "portno": strconv.Itoa(port), "action": "block", "protocol": "tcp"}}
+	return agent{"portblock", name, map[string]string{
+		"ip":       ip,
+		"portno":   strconv.Itoa(port),
+		"action":   "block",
+		"protocol": "tcp",
+	}}
 }
 
 func unblock(t *model.Target, name, cidr string, port int) agent {

@@ -28,15 +28,26 @@ func iscsi(t *model.Target, dev device) []agent {
 	for i, ip := range t.Addresses {
 		out = append(out, serviceIP(fmt.Sprintf("service_ip%d", i), ip))
 	}
-	target := agent{"iSCSITarget", "target", map[string]string{"iqn": t.ID, "portals": strings.Join(portals, " "), "incoming_username": t.Username,
-		"incoming_password": t.Password, "allowed_initiators": strings.Join(t.Allowed, " ")}}
+	target := agent{"iSCSITarget", "target", map[string]string{
+		"iqn":                t.ID,
+		"portals":            strings.Join(portals, " "),
+		"incoming_username":  t.Username,
+		"incoming_password":  t.Password,
+		"allowed_initiators": strings.Join(t.Allowed, " "),
+	}}
 	out = append(out, withImplementation(t, target))
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue
 		}
-		out = append(out, withImplementation(t, agent{"iSCSILogicalUnit", fmt.Sprintf("lu%d", v.Number), map[string]string{"target_iqn": t.ID,
-			"lun": strconv.Itoa(v.Number), "path": dev(v.Number), "product_id": cmp.Or(v.Product, v.Identity), "scsi_sn": v.Identity}}))
+		out = append(out, withImplementation(t,
+			agent{"iSCSILogicalUnit", fmt.Sprintf("lu%d", v.Number), map[string]string{
+				"target_iqn": t.ID,
+				"lun":        strconv.Itoa(v.Number),
+				"path":       dev(v.Number),
+				"product_id": cmp.Or(v.Product, v.Identity),
+				"scsi_sn":    v.Identity,
+			}}))
 	}
 	for i, ip := range t.Addresses {
 		out = append(out, unblock(t, fmt.Sprintf("portunblock%d", i), ip, iscsiPort))

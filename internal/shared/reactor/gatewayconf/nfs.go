@@ -23,8 +23,12 @@ func nfs(t *model.Target, dev device) []agent {
 	exports := slices.DeleteFunc(slices.Clone(t.Volumes), func(v model.TargetVolume) bool { return v.Number == 0 })
 	mounts := []agent{mountPrivate(t, dev)}
 	for _, v := range exports {
-		mounts = append(mounts, agent{"Filesystem", fmt.Sprintf("fs_%d", v.Number), map[string]string{"device": dev(v.Number),
-			"directory": mountPoint(t, v), "fstype": v.FileSystem, "run_fsck": "no"}})
+		mounts = append(mounts, agent{"Filesystem", fmt.Sprintf("fs_%d", v.Number), map[string]string{
+			"device":    dev(v.Number),
+			"directory": mountPoint(t, v),
+			"fstype":    v.FileSystem,
+			"run_fsck":  "no",
+		}})
 	}
 	server := kernelServer
 	if t.Implementation == Ganesha {
@@ -51,8 +55,12 @@ func kernelServer(t *model.Target, exports []model.TargetVolume) []agent {
 	}
 	for _, v := range exports {
 		for i, c := range clients {
-			out = append(out, agent{"exportfs", fmt.Sprintf("export_%d_%d", v.Number, i), map[string]string{"directory": mountPoint(t, v), "fsid": v.Identity,
-				"clientspec": clientSpec(c), "options": "rw,all_squash,anonuid=0,anongid=0"}})
+			out = append(out, agent{"exportfs", fmt.Sprintf("export_%d_%d", v.Number, i), map[string]string{
+				"directory":  mountPoint(t, v),
+				"fsid":       v.Identity,
+				"clientspec": clientSpec(c),
+				"options":    "rw,all_squash,anonuid=0,anongid=0",
+			}})
 		}
 	}
 	return out
@@ -71,9 +79,11 @@ func ganeshaServer(t *model.Target, exports []model.TargetVolume) []agent {
 		clients = append(clients, strings.TrimSuffix(c, "/128"))
 	}
 	ip, _ := splitCIDR(t.Addresses[0])
-	return []agent{{"ganesha-nfs", "nfsserver", map[string]string{"nfs_ip": ip, "server_scope": ip, "recovery_dir": privateDir + t.Definition + "/ganesha",
-		"export_path": strings.Join(paths, ";"), "export_id": strings.Join(ids, ";"), "clients": cmp.Or(strings.Join(clients, ","), "*"),
-		"squash": "All_Squash", "anonuid": "0", "anongid": "0", "enable_nlm": "false"}}}
+	return []agent{{"ganesha-nfs", "nfsserver",
+		map[string]string{"nfs_ip": ip, "server_scope": ip, "recovery_dir": privateDir + t.Definition + "/ganesha",
+			"export_path": strings.Join(paths, ";"), "export_id": strings.Join(ids, ";"),
+			"clients": cmp.Or(strings.Join(clients, ","), "*"),
+			"squash":  "All_Squash", "anonuid": "0", "anongid": "0", "enable_nlm": "false"}}}
 }
 
 // clientSpec formats a network for exportfs, which needs a netmask for the IPv4 wildcard and brackets around

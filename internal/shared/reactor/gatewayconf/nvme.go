@@ -68,13 +68,21 @@ func nvme(t *model.Target, dev device) []agent {
 	serial := sha256.Sum256([]byte(t.ID))
 	blocks, addresses, unblocks := network(t, nvmePort)
 	out := slices.Concat(blocks, []agent{mountPrivate(t, dev)}, addresses,
-		[]agent{{"nvmet-subsystem", "subsys", map[string]string{"nqn": t.ID, "serial": hex.EncodeToString(serial[:8])}}})
+		[]agent{{"nvmet-subsystem", "subsys", map[string]string{
+			"nqn":    t.ID,
+			"serial": hex.EncodeToString(serial[:8]),
+		}}})
 	for _, v := range t.Volumes {
 		if v.Number == 0 {
 			continue
 		}
-		out = append(out, agent{"nvmet-namespace", fmt.Sprintf("ns_%d", v.Number), map[string]string{"nqn": t.ID, "namespace_id": strconv.Itoa(v.Number),
-			"backing_path": dev(v.Number), "uuid": v.Identity, "nguid": v.Identity}})
+		out = append(out, agent{"nvmet-namespace", fmt.Sprintf("ns_%d", v.Number), map[string]string{
+			"nqn":          t.ID,
+			"namespace_id": strconv.Itoa(v.Number),
+			"backing_path": dev(v.Number),
+			"uuid":         v.Identity,
+			"nguid":        v.Identity,
+		}})
 	}
 	ports := perAddress(t, func(n, cidr string) agent {
 		ip, _ := splitCIDR(cidr)
@@ -85,7 +93,13 @@ func nvme(t *model.Target, dev device) []agent {
 		// An NQN never contains a space, so the input for an additional port cannot equal the name of another
 		// target.
 		id := portID(strings.TrimSpace(t.ID + " " + n))
-		return agent{"nvmet-port", "port" + n, map[string]string{"nqns": t.ID, "addr": ip, "type": "tcp", "addr_fam": family, "port_id": id}}
+		return agent{"nvmet-port", "port" + n, map[string]string{
+			"nqns":     t.ID,
+			"addr":     ip,
+			"type":     "tcp",
+			"addr_fam": family,
+			"port_id":  id,
+		}}
 	})
 	return slices.Concat(out, ports, unblocks)
 }

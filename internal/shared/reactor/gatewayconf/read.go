@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/reactor/snippet"
 )
 
-var fileName = regexp.MustCompile(`^` + regexp.QuoteMeta(Dir) + `linstor-gateway-(iscsi|nfs|nvmeof)-([A-Za-z0-9_-]+)\.toml$`)
+var fileName = regexp.MustCompile(`^` + regexp.QuoteMeta(Dir) +
+	`linstor-gateway-(iscsi|nfs|nvmeof)-([A-Za-z0-9_-]+)\.toml$`)
 
 // IsPath reports whether file is the path of a target's file.
 func IsPath(file string) bool { return fileName.MatchString(file) }
@@ -30,12 +31,18 @@ func Read(file string, content []byte) (*model.Target, error) {
 	if m == nil {
 		return nil, fmt.Errorf("%s is not a target file", file)
 	}
-	t := &model.Target{Kind: model.TargetKind(strings.Replace(m[1], "nvmeof", "nvme-of", 1)), ID: m[2], Definition: m[2], Replaces: Checksum(string(content))}
+	t := &model.Target{
+		Kind:       model.TargetKind(strings.Replace(m[1], "nvmeof", "nvme-of", 1)),
+		ID:         m[2],
+		Definition: m[2],
+		Replaces:   Checksum(string(content)),
+	}
 	parsed, err := snippet.Parse(file, content)
 	if err != nil {
 		return t, err
 	}
-	if len(parsed.Services) != 1 || parsed.Services[0].Resource != t.Definition || len(parsed.OtherPlugins)+len(parsed.Exporters) > 0 {
+	if len(parsed.Services) != 1 || parsed.Services[0].Resource != t.Definition ||
+		len(parsed.OtherPlugins)+len(parsed.Exporters) > 0 {
 		return t, fmt.Errorf("%s configures something other than resource %s", file, t.Definition)
 	}
 	for _, e := range parsed.Services[0].Start {
@@ -64,7 +71,8 @@ func readAgent(t *model.Target, a *reactor.Agent) {
 			v.Path = path.Clean("/" + strings.TrimPrefix(a.Param("directory"), exportDir+t.Definition))
 		}
 	case "iSCSITarget":
-		t.ID, t.Implementation, t.Allowed = a.Param("iqn"), a.Param("implementation"), strings.Fields(a.Param("allowed_initiators"))
+		t.ID, t.Implementation, t.Allowed = a.Param("iqn"), a.Param("implementation"),
+			strings.Fields(a.Param("allowed_initiators"))
 		t.Username, t.Password = a.Param("incoming_username"), a.Param("incoming_password")
 	case "iSCSILogicalUnit":
 		v := volume(t, a.Param("lun"))

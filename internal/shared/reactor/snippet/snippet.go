@@ -94,7 +94,8 @@ func Parse(path string, data []byte) (File, error) {
 	if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
 		for _, e := range strict.Errors {
 			line, _ := e.Position()
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s:%d: %s has no effect: unknown key", path, line, strings.Join(e.Key(), ".")))
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s:%d: %s has no effect: unknown key",
+				path, line, strings.Join(e.Key(), ".")))
 		}
 		doc = document{}
 		err = toml.Unmarshal(data, &doc)
@@ -141,8 +142,16 @@ const (
 )
 
 func parseService(path, name string, r resource) (reactor.Service, error) {
-	s := reactor.Service{Resource: name, Path: path, StopOnExit: r.StopOnExit, StopOnRemoval: r.StopOnExit, ForceSecondary: valueOr(r.SecondaryForce, true), Preferred: r.Preferred,
-		DelayFactor: valueOr(r.SleepFactor, defaultFactor), Adjust: valueOr(r.Adjust, true)}
+	s := reactor.Service{
+		Resource:       name,
+		Path:           path,
+		StopOnExit:     r.StopOnExit,
+		StopOnRemoval:  r.StopOnExit,
+		ForceSecondary: valueOr(r.SecondaryForce, true),
+		Preferred:      r.Preferred,
+		DelayFactor:    valueOr(r.SleepFactor, defaultFactor),
+		Adjust:         valueOr(r.Adjust, true),
+	}
 	grace := valueOr(r.FencingDelay, defaultGrace)
 	s.Grace = time.Duration(grace) * time.Second
 	if !resourceName.MatchString(name) {
@@ -168,11 +177,17 @@ func parseService(path, name string, r resource) (reactor.Service, error) {
 		{"runner", r.Runner, []string{"systemd", "shell"}, func(i int) { runner = i }},
 		{"dependencies-as", r.DependenciesAs, dependencies, func(i int) { s.ContinueOnError = i == 1 }},
 		{"target-as", r.TargetAs, dependencies, func(i int) { s.TolerateFailure = i == 1 }},
-		{"preferred-nodes-policy", r.PreferredPolicy, []string{"always", "start-only"}, func(i int) { s.PreferAtStart = i == 1 }},
+		{"preferred-nodes-policy", r.PreferredPolicy, []string{"always", "start-only"}, func(i int) {
+			s.PreferAtStart = i == 1
+		}},
 		{"on-quorum-loss", r.OnQuorumLoss, []string{"shutdown", "freeze"}, func(i int) { s.Freeze = i == 1 }},
-		{"on-disk-detach", r.OnDiskDetach, []string{"ignore", "fail-over"}, func(i int) { s.FailOverOnDetach = i == 1 }},
+		{"on-disk-detach", r.OnDiskDetach, []string{"ignore", "fail-over"}, func(i int) {
+			s.FailOverOnDetach = i == 1
+		}},
 	} {
-		i := slices.IndexFunc(c.allowed, func(a string) bool { return strings.EqualFold(a, stringOr(c.value, c.allowed[0])) })
+		i := slices.IndexFunc(c.allowed, func(a string) bool {
+			return strings.EqualFold(a, stringOr(c.value, c.allowed[0]))
+		})
 		if i < 0 {
 			return s, fmt.Errorf("%s is %q; use one of %s", c.key, c.value, strings.Join(c.allowed, ", "))
 		}
@@ -202,9 +217,11 @@ func stringOr(value, fallback string) string {
 
 var (
 	resourceName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
-	unitName     = regexp.MustCompile(`^[A-Za-z0-9:_.\\@][A-Za-z0-9:_.\\@-]*\.(service|mount|target|socket|timer|path|swap|automount|scope|slice|device)$`)
-	agentName    = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
-	paramName    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	unitName     = regexp.MustCompile(
+		`^[A-Za-z0-9:_.\\@][A-Za-z0-9:_.\\@-]*\.(service|mount|target|socket|timer|path|swap|automount|scope|` +
+			`slice|device)$`)
+	agentName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	paramName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
 func parseEntries(key string, lines []string, shell bool) (out []reactor.Entry, err error) {
@@ -237,22 +254,26 @@ func Entry(line string) (reactor.Entry, error) {
 	agent, isAgent := strings.CutPrefix(words[0], "ocf:")
 	if !isAgent {
 		if len(words) > 1 || !unitName.MatchString(words[0]) {
-			return reactor.Entry{}, fmt.Errorf("%q is not a systemd unit; use a full unit name, such as nginx.service, or ocf:VENDOR:AGENT INSTANCE key=value", words[0])
+			return reactor.Entry{}, fmt.Errorf("%q is not a systemd unit; use a full unit name, "+
+				"such as nginx.service, or ocf:VENDOR:AGENT INSTANCE key=value", words[0])
 		}
 		return reactor.Entry{Unit: words[0]}, nil
 	}
 	vendor, kind, _ := strings.Cut(agent, ":")
 	if !agentName.MatchString(vendor) || !agentName.MatchString(kind) {
-		return reactor.Entry{}, fmt.Errorf("%q is not a valid agent; use ocf:VENDOR:AGENT, such as ocf:heartbeat:IPaddr2", words[0])
+		return reactor.Entry{}, fmt.Errorf("%q is not a valid agent; use ocf:VENDOR:AGENT, "+
+			"such as ocf:heartbeat:IPaddr2", words[0])
 	}
 	if len(words) < 2 || !agentName.MatchString(words[1]) {
-		return reactor.Entry{}, fmt.Errorf("%s has no valid instance name; add a name that consists of letters, digits, dots, underscores and dashes", words[0])
+		return reactor.Entry{}, fmt.Errorf("%s has no valid instance name; add a name that consists of letters, "+
+			"digits, dots, underscores and dashes", words[0])
 	}
 	a := &reactor.Agent{Vendor: vendor, Type: kind, Instance: words[1]}
 	for _, w := range words[2:] {
 		name, value, ok := strings.Cut(w, "=")
 		if !ok || !paramName.MatchString(name) || strings.ContainsRune(value, 0) {
-			return reactor.Entry{}, fmt.Errorf("parameter %d of %s is not of the form key=value", len(a.Params)+1, words[1])
+			return reactor.Entry{}, fmt.Errorf("parameter %d of %s is not of the form key=value",
+				len(a.Params)+1, words[1])
 		}
 		a.Params = append(a.Params, reactor.Param{Name: name, Value: value})
 	}

@@ -34,11 +34,29 @@ func TestParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []reactor.Service{{Resource: "linstor_db", Path: "/etc/x.toml", Failure: reactor.FailureReboot, DelayFactor: 1, Preferred: []string{"a", "b"},
-		PreferAtStart: true, Grace: 5 * time.Second, Adjust: true, TolerateFailure: true, Start: []reactor.Entry{
+	want := []reactor.Service{{
+		Resource:        "linstor_db",
+		Path:            "/etc/x.toml",
+		Failure:         reactor.FailureReboot,
+		DelayFactor:     1,
+		Preferred:       []string{"a", "b"},
+		PreferAtStart:   true,
+		Grace:           5 * time.Second,
+		Adjust:          true,
+		TolerateFailure: true,
+		Start: []reactor.Entry{
 			{Unit: "var-lib-linstor.mount"}, {Unit: "linstor-controller.service"},
-			{Agent: &reactor.Agent{Vendor: "heartbeat", Type: "IPaddr2", Instance: "ip1", Params: []reactor.Param{
-				{Name: "ip", Value: "10.0.0.9"}, {Name: "cidr_netmask", Value: "24"}, {Name: "label", Value: "two words"}}}}}}}
+			{Agent: &reactor.Agent{
+				Vendor:   "heartbeat",
+				Type:     "IPaddr2",
+				Instance: "ip1",
+				Params: []reactor.Param{
+					{
+						Name:  "ip",
+						Value: "10.0.0.9",
+					}, {Name: "cidr_netmask", Value: "24"}, {Name: "label", Value: "two words"}},
+			}}},
+	}}
 	if diff := cmp.Diff(want, f.Services); diff != "" {
 		t.Error(diff)
 	}

@@ -24,7 +24,8 @@ func badEndpoint(endpoint string) error {
 }
 
 func badCA() error {
-	return permanent(apierror.New(v1.FailInvalidBackupConfig, "The certificate authority of the remote cannot be used.").
+	return permanent(apierror.New(v1.FailInvalidBackupConfig,
+		"The certificate authority of the remote cannot be used.").
 		Because("field 'ca_certificate' must contain PEM certificates and no private key").
 		Fix("Pass a file to --ca-file that contains only blocks starting with -----BEGIN CERTIFICATE-----."))
 }
@@ -38,19 +39,23 @@ func knownErrors() map[string][2]string {
 		"InvalidAccessKeyId":    {"the service does not know the access key (field 'access_key')", fixCredentials},
 		"XAdminUserNotFound":    {"the service does not know the access key (field 'access_key')", fixCredentials},
 		"SignatureDoesNotMatch": {"the secret key (field 'secret_key') does not match the access key", fixCredentials},
-		"AccessDenied":          {"the credentials are valid but do not have the required permission", "Allow them to list the bucket, and to read, write and delete its objects and multipart uploads."},
-		"AllAccessDisabled":     {"the bucket is locked", "Contact the operator of the S3 service."},
-		"RequestTimeTooSkewed":  {"the clocks of this host and the S3 service differ too much", "Synchronize the host's clock, for example with chrony or systemd-timesyncd."},
-		"PermanentRedirect":     {"the bucket is in another region", "Correct fields 'region' and 'endpoint'."},
+		"AccessDenied": {"the credentials are valid but do not have the required permission",
+			"Allow them to list the bucket, and to read, write and delete its objects and multipart uploads."},
+		"AllAccessDisabled": {"the bucket is locked", "Contact the operator of the S3 service."},
+		"RequestTimeTooSkewed": {"the clocks of this host and the S3 service differ too much",
+			"Synchronize the host's clock, for example with chrony or systemd-timesyncd."},
+		"PermanentRedirect": {"the bucket is in another region", "Correct fields 'region' and 'endpoint'."},
 		"AuthorizationHeaderMalformed": {"the bucket is not in the region given in field 'region'",
 			"Correct field 'region'."},
-		"QuotaExceeded":      {"the quota of the bucket is exhausted", "Delete old backups, or raise the quota."},
-		"XMinioStorageFull":  {"the S3 service is full", "Delete old backups, or add capacity."},
-		"EntityTooLarge":     {"the object is too large for the service", "Use a service that accepts objects of this size."},
-		"MethodNotAllowed":   {"the service does not support the operation", "Use a service with multipart uploads."},
-		"NotImplemented":     {"the service does not support the operation", "Use a service with multipart uploads."},
-		"ObjectLocked":       {"the object is locked against deletion", "Wait until its retention period has expired."},
-		"InvalidObjectState": {"the object was moved to an archive", "Restore it from the archive with the tools of the S3 service first."},
+		"QuotaExceeded":     {"the quota of the bucket is exhausted", "Delete old backups, or raise the quota."},
+		"XMinioStorageFull": {"the S3 service is full", "Delete old backups, or add capacity."},
+		"EntityTooLarge": {"the object is too large for the service",
+			"Use a service that accepts objects of this size."},
+		"MethodNotAllowed": {"the service does not support the operation", "Use a service with multipart uploads."},
+		"NotImplemented":   {"the service does not support the operation", "Use a service with multipart uploads."},
+		"ObjectLocked":     {"the object is locked against deletion", "Wait until its retention period has expired."},
+		"InvalidObjectState": {"the object was moved to an archive",
+			"Restore it from the archive with the tools of the S3 service first."},
 	}
 }
 
@@ -60,7 +65,8 @@ func (b *Bucket) explain(operation string, err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
-	f := apierror.New(v1.FailInvalidBackupConfig, "Bucket '%s' at %s: cannot %s.", b.remote.Bucket, b.remote.Endpoint, operation).Wrap(err)
+	f := apierror.New(v1.FailInvalidBackupConfig, "Bucket '%s' at %s: cannot %s.",
+		b.remote.Bucket, b.remote.Endpoint, operation).Wrap(err)
 	r := minio.ToErrorResponse(err)
 	if advice, ok := knownErrors()[r.Code]; ok {
 		return permanent(f.Because("%s", advice[0]).Fix("%s", advice[1]))
@@ -74,12 +80,14 @@ func (b *Bucket) explain(operation string, err error) error {
 	var syntax *xml.SyntaxError
 	switch {
 	case errors.As(err, &syntax):
-		return f.Because("its response is not valid S3 XML").Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console.")
+		return f.Because("its response is not valid S3 XML").
+			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console.")
 	case errors.As(err, &cert):
 		return permanent(f.Because("its certificate is not trusted: %v", cert.Err).
 			Fix("Specify its certificate authority with --ca-file (field 'ca_certificate')."))
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return permanent(f.Because("the host name cannot be resolved: %s", dns.Name).Fix("Correct field 'endpoint', or use path style."))
+		return permanent(f.Because("the host name cannot be resolved: %s", dns.Name).
+			Fix("Correct field 'endpoint', or use path style."))
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
 		return permanent(f.Because("it does not support TLS").Fix("Start the endpoint with http://."))
 	case r.StatusCode == http.StatusForbidden:
@@ -88,7 +96,8 @@ func (b *Bucket) explain(operation string, err error) error {
 		return permanent(f.Because("it responds with HTTP status %d: %s", r.StatusCode, errorText(r)).
 			Fix("Check that field 'endpoint' is the address of an S3 service, not of its web console."))
 	}
-	return f.Because("%v", withoutURL(err)).Fix("Check that field 'endpoint' is the address of a running S3 service that is reachable from this host.")
+	return f.Because("%v", withoutURL(err)).
+		Fix("Check that field 'endpoint' is the address of a running S3 service that is reachable from this host.")
 }
 
 // isPermanentStatus reports whether an HTTP status is a client error that a retry cannot fix.

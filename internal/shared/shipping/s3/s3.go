@@ -61,8 +61,14 @@ func New(r link.Remote) (*Bucket, error) {
 			return nil, badCA()
 		}
 	}
-	core, err := minio.NewCore(u.Host, &minio.Options{Creds: credentials.NewStaticV4(r.AccessKey, r.SecretKey, ""), Secure: u.Scheme == "https",
-		Region: r.Region, BucketLookup: lookup, Transport: transport(tlsConfig), MaxRetries: 1})
+	core, err := minio.NewCore(u.Host, &minio.Options{
+		Creds:        credentials.NewStaticV4(r.AccessKey, r.SecretKey, ""),
+		Secure:       u.Scheme == "https",
+		Region:       r.Region,
+		BucketLookup: lookup,
+		Transport:    transport(tlsConfig),
+		MaxRetries:   1,
+	})
 	if err != nil {
 		return nil, badEndpoint(r.Endpoint)
 	}
@@ -88,7 +94,10 @@ func transport(tlsConfig *tls.Config) http.RoundTripper {
 			}
 			return idleTimeoutConn{c}, nil
 		},
-		MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second, TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: idleTimeout,
+		MaxIdleConnsPerHost:   8,
+		IdleConnTimeout:       30 * time.Second,
+		TLSHandshakeTimeout:   dialTimeout,
+		ResponseHeaderTimeout: idleTimeout,
 		// Objects are already compressed and must be transferred unchanged.
 		DisableCompression: true,
 	}
@@ -145,7 +154,8 @@ func (b *Bucket) Open(ctx context.Context, key string, from int64) (io.ReadClose
 
 // Put implements shipping.Store.
 func (b *Bucket) Put(ctx context.Context, key string, data []byte) error {
-	_, err := b.core.PutObject(ctx, b.bucket, key, bytes.NewReader(data), int64(len(data)), "", "", minio.PutObjectOptions{DisableMultipart: true})
+	_, err := b.core.PutObject(ctx, b.bucket, key, bytes.NewReader(data), int64(len(data)), "", "",
+		minio.PutObjectOptions{DisableMultipart: true})
 	return b.explain("write object "+key, err)
 }
 
@@ -169,8 +179,10 @@ func (b *Bucket) PutPart(ctx context.Context, key, id string, number int, data [
 	content := newBody(data)
 	defer content.detach()
 	// Sign the existing checksum. Otherwise the library would hash the part a second time, chunk by chunk.
-	p, err := b.core.PutObjectPart(ctx, b.bucket, key, id, number, content, int64(len(data)), minio.PutObjectPartOptions{Sha256Hex: hex.EncodeToString(sum[:]), DisableContentSha256: true})
-	if slices.Contains([]string{"SignatureDoesNotMatch", "XAmzContentSHA256Mismatch", "BadDigest", "InvalidDigest"}, minio.ToErrorResponse(err).Code) {
+	p, err := b.core.PutObjectPart(ctx, b.bucket, key, id, number, content, int64(len(data)),
+		minio.PutObjectPartOptions{Sha256Hex: hex.EncodeToString(sum[:]), DisableContentSha256: true})
+	if slices.Contains([]string{"SignatureDoesNotMatch", "XAmzContentSHA256Mismatch", "BadDigest", "InvalidDigest"},
+		minio.ToErrorResponse(err).Code) {
 		// The credentials were valid when the upload started, so the data was corrupted in transit.
 		return "", fmt.Errorf("part %d of object %s was corrupted in transit: %w", number, key, err)
 	}
@@ -208,7 +220,7 @@ func (b *Bucket) ListUploads(ctx context.Context, prefix string) ([]shipping.Upl
 		for _, u := range got.Uploads {
 			out = append(out, shipping.Upload{Key: u.Key, ID: u.UploadID, Started: u.Initiated})
 		}
-		if !got.IsTruncated || got.NextKeyMarker == key && got.NextUploadIDMarker == id {
+		if !got.IsTruncated || (got.NextKeyMarker == key && got.NextUploadIDMarker == id) {
 			return out, nil
 		}
 		key, id = got.NextKeyMarker, got.NextUploadIDMarker

@@ -49,7 +49,8 @@ var (
 
 // HasMagic reports whether prefix is the start of a "zfs send" stream.
 func HasMagic(prefix []byte) bool {
-	return len(prefix) >= MagicBytes && binary.LittleEndian.Uint64(prefix) == typeBegin && binary.LittleEndian.Uint64(prefix[8:]) == magic
+	return len(prefix) >= MagicBytes && binary.LittleEndian.Uint64(prefix) == typeBegin &&
+		binary.LittleEndian.Uint64(prefix[8:]) == magic
 }
 
 // Change is a byte range of a volume and its new content.

@@ -23,7 +23,8 @@ func (c *Controller) replace(ctx context.Context, resource string, next *corev1.
 	if err != nil {
 		return fmt.Errorf("cannot save the persistent volume: %w", err)
 	}
-	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, volumeNumber(next), v1.VolumeDefinitionModify{OverrideProps: map[string]string{savedVolumeProp: string(data)}})
+	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, volumeNumber(next),
+		v1.VolumeDefinitionModify{OverrideProps: map[string]string{savedVolumeProp: string(data)}})
 	if err != nil {
 		return fmt.Errorf("cannot save the persistent volume: %w", err)
 	}
@@ -49,7 +50,8 @@ func (c *Controller) resume(ctx context.Context) error {
 			}
 			// Clones inherit the property, and a user who can set it must not be able to create arbitrary
 			// persistent volumes.
-			if csi := next.Spec.CSI; csi != nil && csi.Driver == handle.Driver && handle.Resource(csi.VolumeHandle) == d.Name {
+			if csi := next.Spec.CSI; csi != nil && csi.Driver == handle.Driver &&
+				handle.Resource(csi.VolumeHandle) == d.Name {
 				errs = append(errs, c.finish(ctx, d.Name, next))
 			}
 		}
@@ -77,7 +79,8 @@ func (c *Controller) finish(ctx context.Context, resource string, next *corev1.P
 	if err != nil {
 		return fmt.Errorf("cannot replace persistent volume %s: %w", next.Name, err)
 	}
-	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, volumeNumber(next), v1.VolumeDefinitionModify{DeleteProps: []string{savedVolumeProp}})
+	_, err = c.cfg.Storage.VolumeDefinitions.Modify(ctx, resource, volumeNumber(next),
+		v1.VolumeDefinitionModify{DeleteProps: []string{savedVolumeProp}})
 	return err
 }
 
@@ -103,9 +106,19 @@ func (c *Controller) recordEvent(ctx context.Context, pv *corev1.PersistentVolum
 	if ref == nil {
 		return
 	}
-	err := kube.RecordEvent(ctx, c.cfg.Kube, kube.Event{Component: "holdfast-affinity", Type: corev1.EventTypeNormal, Reason: "VolumeAffinityUpdated",
-		Message: "the node affinity was updated to match the volume's replicas",
-		Object:  corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
+	err := kube.RecordEvent(ctx, c.cfg.Kube, kube.Event{
+		Component: "holdfast-affinity",
+		Type:      corev1.EventTypeNormal,
+		Reason:    "VolumeAffinityUpdated",
+		Message:   "the node affinity was updated to match the volume's replicas",
+		Object: corev1.ObjectReference{
+			APIVersion: "v1",
+			Kind:       "PersistentVolumeClaim",
+			Namespace:  ref.Namespace,
+			Name:       ref.Name,
+			UID:        ref.UID,
+		},
+	})
 	if err != nil {
 		c.cfg.Log.Warn("failed to record an event", "error", err)
 	}

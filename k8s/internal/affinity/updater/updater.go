@@ -141,12 +141,16 @@ func (c *Controller) replicas(ctx context.Context) (map[string][]access.Segments
 	return out, strings.Join(text, "\n"), nil
 }
 
-func (c *Controller) reconcileVolume(ctx context.Context, pv *corev1.PersistentVolume, replicas map[string][]access.Segments) error {
+func (c *Controller) reconcileVolume(
+	ctx context.Context, pv *corev1.PersistentVolume, replicas map[string][]access.Segments,
+) error {
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 	if len(replicas[resource]) == 0 {
 		return nil // the resource does not exist or is being deleted
 	}
-	policy, err := affinity.Policy(pv, func() (access.Policy, error) { return c.classPolicy(ctx, pv.Spec.StorageClassName) })
+	policy, err := affinity.Policy(pv, func() (access.Policy, error) {
+		return c.classPolicy(ctx, pv.Spec.StorageClassName)
+	})
 	if err != nil || policy == nil {
 		return err
 	}

@@ -41,8 +41,10 @@ func TestAffinityFollowsMovedReplica(t *testing.T) {
 		c.AddNode(n, 64<<20)
 		c.Register(n)
 	}
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web"}})
-	c.Must("POST", "/v1/resource-definitions/web/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+	c.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web"}})
+	c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 	c.Must("POST", "/v1/resource-definitions/web/resources/n2", v1.ResourceCreate{LayerList: []v1.LayerType{"STORAGE"}})
 	server := httptest.NewServer(c.Controller().API())
 	defer server.Close()
@@ -62,26 +64,37 @@ func TestAffinityFollowsMovedReplica(t *testing.T) {
 		if err := yaml.UnmarshalStrict([]byte(volume), pv); err != nil {
 			t.Fatal(err)
 		}
-		kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects(pv).WithInterceptorFuncs(interceptor.Funcs{
-			Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
-				if err := step(); err != nil {
-					return err
-				}
-				return c.Create(ctx, o, opts...)
-			},
-			Delete: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
-				if err := step(); err != nil {
-					return err
-				}
-				return c.Delete(ctx, o, opts...)
-			},
-			Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
-				if err := step(); err != nil {
-					return err
-				}
-				return c.Patch(ctx, o, p, opts...)
-			}}).Build()
-		ctl := New(Config{Kube: kubetest.EnforceRBAC(t, kube, "../../../deploy/base/affinity-rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Namespace: "Aux/topology", Resync: time.Hour})
+		kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects(pv).
+			WithInterceptorFuncs(interceptor.Funcs{
+				Create: func(ctx context.Context, c client.WithWatch, o client.Object,
+					opts ...client.CreateOption) error {
+					if err := step(); err != nil {
+						return err
+					}
+					return c.Create(ctx, o, opts...)
+				},
+				Delete: func(ctx context.Context, c client.WithWatch, o client.Object,
+					opts ...client.DeleteOption) error {
+					if err := step(); err != nil {
+						return err
+					}
+					return c.Delete(ctx, o, opts...)
+				},
+				Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch,
+					opts ...client.PatchOption) error {
+					if err := step(); err != nil {
+						return err
+					}
+					return c.Patch(ctx, o, p, opts...)
+				},
+			}).Build()
+		ctl := New(Config{
+			Kube:      kubetest.EnforceRBAC(t, kube, "../../../deploy/base/affinity-rbac.yaml"),
+			Storage:   s,
+			Log:       slog.New(slog.DiscardHandler),
+			Namespace: "Aux/topology",
+			Resync:    time.Hour,
+		})
 		for range 2 {
 			if err := ctl.Reconcile(t.Context(), time.Now()); err != nil && failingStep == 0 {
 				t.Fatal(err)
@@ -95,14 +108,16 @@ func TestAffinityFollowsMovedReplica(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, w := range []string{"- n2\n", "uid: claim", "persistentVolumeReclaimPolicy: Delete", "kubernetes.io/pv-protection", "provisioned-by"} {
+		for _, w := range []string{"- n2\n", "uid: claim", "persistentVolumeReclaimPolicy: Delete",
+			"kubernetes.io/pv-protection", "provisioned-by"} {
 			if !strings.Contains(string(text), w) {
 				t.Errorf("step %d failed once: %q is missing from\n%s", failingStep, w, text)
 			}
 		}
 		d, err := s.VolumeDefinitions.Get(t.Context(), "web", 0)
 		if err != nil || d.Props[savedVolumeProp] != "" {
-			t.Errorf("step %d failed once: the saved persistent volume was not removed: %v, %v", failingStep, d.Props, err)
+			t.Errorf("step %d failed once: the saved persistent volume was not removed: %v, %v",
+				failingStep, d.Props, err)
 		}
 	}
 }

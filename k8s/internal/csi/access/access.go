@@ -54,7 +54,8 @@ func Parse(s string) (Policy, error) {
 	}
 	var p Policy
 	if err := yaml.Unmarshal([]byte(s), &p); err != nil || len(p) == 0 {
-		return nil, fmt.Errorf(`%q must be true, false or a list of rules such as "- fromSame: [topology.kubernetes.io/zone]"`, s)
+		return nil, fmt.Errorf(`%q must be true, false or a list of rules such as "- fromSame: `+
+			`[topology.kubernetes.io/zone]"`, s)
 	}
 	return p, nil
 }

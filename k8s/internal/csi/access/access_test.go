@@ -19,7 +19,11 @@ func TestPolicy(t *testing.T) {
 		{"true", "true", []Segments{a, b}, nil, true},
 		{"false", "false", []Segments{a, b}, []Segments{{HostnameKey: "a"}, {HostnameKey: "b"}}, false},
 		{"- fromSame: [zone]", "- fromSame:\n    - zone\n", []Segments{a, b}, []Segments{{"zone": "1"}}, false},
-		{"- fromSame: [zone, region]\n- fromSame: [region]", "- fromSame:\n    - zone\n    - region\n- fromSame:\n    - region\n", []Segments{a, b}, []Segments{{"region": "x"}}, true},
+		{
+			"- fromSame: [zone, region]\n- fromSame: [region]",
+			"- fromSame:\n    - zone\n    - region\n- fromSame:\n    - region\n", []Segments{a, b},
+			[]Segments{{"region": "x"}}, true,
+		},
 		{"- {}", "true", []Segments{a}, nil, true},
 	} {
 		p, err := Parse(tt.text)

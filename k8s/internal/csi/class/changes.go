@@ -24,7 +24,8 @@ func ParseChanges(params map[string]string) (Changes, error) {
 	known := map[string]setter{"autoplace": placeCount, "placementcount": placeCount}
 	for _, key := range slices.Sorted(maps.Keys(params)) {
 		if err := c.setParameter(known, key, params[key]); err != nil {
-			return Changes{}, fmt.Errorf("parameter %s: %w (and qos.linbit.com/…, DrbdOptions/…, property.linstor.csi.linbit.com/…)", key, err)
+			return Changes{}, fmt.Errorf("parameter %s: %w (and qos.linbit.com/…, DrbdOptions/…, "+
+				"property.linstor.csi.linbit.com/…)", key, err)
 		}
 	}
 	out := Changes{Props: c.Props}
@@ -53,7 +54,9 @@ func Surplus(diskful []v1.ResourceWithVolumes, keep int) ([]string, error) {
 		}
 		return 0
 	}
-	sorted := slices.SortedStableFunc(slices.Values(diskful), func(a, b v1.ResourceWithVolumes) int { return rank(a) - rank(b) })
+	sorted := slices.SortedStableFunc(slices.Values(diskful), func(a, b v1.ResourceWithVolumes) int {
+		return rank(a) - rank(b)
+	})
 	var out []string
 	for i, r := range sorted {
 		switch {
@@ -70,5 +73,7 @@ func Surplus(diskful []v1.ResourceWithVolumes, keep int) ([]string, error) {
 
 // IsUpToDate reports whether all volumes of a replica are IsUpToDate.
 func IsUpToDate(r v1.ResourceWithVolumes) bool {
-	return len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool { return v.State == nil || v.State.DiskState != "UpToDate" })
+	return len(r.Volumes) > 0 && !slices.ContainsFunc(r.Volumes, func(v v1.Volume) bool {
+		return v.State == nil || v.State.DiskState != "UpToDate"
+	})
 }

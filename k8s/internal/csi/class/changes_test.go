@@ -11,8 +11,19 @@ import (
 )
 
 func TestParseChanges(t *testing.T) {
-	got, err := ParseChanges(map[string]string{"linstor.csi.linbit.com/autoPlace": "3", "DrbdOptions/Net/max-buffers": "36k", "qos.linbit.com/riops": "500"})
-	want := Changes{Replicas: 3, Props: map[string]string{"DrbdOptions/Net/max-buffers": "36k", "Aux/qos.linbit.com/riops": "500", "sys/fs/blkio_throttle_read_iops": "500"}}
+	got, err := ParseChanges(map[string]string{
+		"linstor.csi.linbit.com/autoPlace": "3",
+		"DrbdOptions/Net/max-buffers":      "36k",
+		"qos.linbit.com/riops":             "500",
+	})
+	want := Changes{
+		Replicas: 3,
+		Props: map[string]string{
+			"DrbdOptions/Net/max-buffers":     "36k",
+			"Aux/qos.linbit.com/riops":        "500",
+			"sys/fs/blkio_throttle_read_iops": "500",
+		},
+	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("ParseChanges = %+v, %v", got, err)
 	}

@@ -67,8 +67,14 @@ const (
 
 // Parse parses the parameters of a storage class.
 func Parse(cfg Config, params map[string]string) (Class, error) {
-	c := Class{Props: map[string]string{}, Limits: map[string]string{}, NFS: NFS{Squash: "no_root_squash", StateKiB: 300 << 10}, Layers: []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
-		ClaimName: params[claimNameKey], ClaimNamespace: params[claimNamespaceKey]}
+	c := Class{
+		Props:          map[string]string{},
+		Limits:         map[string]string{},
+		NFS:            NFS{Squash: "no_root_squash", StateKiB: 300 << 10},
+		Layers:         []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage},
+		ClaimName:      params[claimNameKey],
+		ClaimNamespace: params[claimNamespaceKey],
+	}
 	known := parameters(cfg)
 	for _, key := range slices.Sorted(maps.Keys(params)) {
 		if err := c.setParameter(known, key, params[key]); err != nil {
@@ -98,7 +104,8 @@ func (c *Class) setParameter(known map[string]setter, key, value string) error {
 	}
 	set, ok := known[strings.ToLower(name)]
 	if !ok {
-		return fmt.Errorf("unknown parameter; valid parameters are %s", strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		return fmt.Errorf("unknown parameter; valid parameters are %s",
+			strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 	}
 	return set(c, value)
 }
@@ -121,14 +128,17 @@ func (c *Class) resolve(cfg Config) error {
 		c.Access = access.Anywhere()
 	}
 	if !remote && len(c.Clients) > 0 {
-		return fmt.Errorf("parameter clientList: volumes with the layers %s cannot be used without a local replica; add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
+		return fmt.Errorf("parameter clientList: volumes with the layers %s cannot be used without a local replica; "+
+			"add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
 	}
 	severalPlaced := c.Filter.PlaceCount != nil && *c.Filter.PlaceCount > 1
 	if !remote && (severalPlaced || len(c.Nodes) > 1) {
-		return fmt.Errorf("parameter autoPlace: volumes with the layers %s are not replicated, so there can be only one replica; add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
+		return fmt.Errorf("parameter autoPlace: volumes with the layers %s are not replicated, "+
+			"so there can be only one replica; add drbd to layerList", strings.Join(layerNames(c.Layers), " "))
 	}
 	if n := c.Filter.PlaceCount; n != nil && len(c.Nodes) > 0 && int(*n) > len(c.Nodes) {
-		return fmt.Errorf("parameter autoPlace: %d replicas do not fit on the %d nodes of nodeList; add nodes to it, or remove autoPlace", *n, len(c.Nodes))
+		return fmt.Errorf("parameter autoPlace: %d replicas do not fit on the %d nodes of nodeList; add nodes to it, "+
+			"or remove autoPlace", *n, len(c.Nodes))
 	}
 	if c.Group != "" {
 		return nil
@@ -172,7 +182,8 @@ func (c Class) GroupChanges(g v1.ResourceGroup) (*v1.ResourceGroupModify, error)
 		case !ok:
 			m.OverrideProps[k] = want
 		case have != want:
-			return nil, fmt.Errorf("resource group %q has the property %s=%s, but the storage class specifies %s; change one of them, or use another resource group", g.Name, k, have, want)
+			return nil, fmt.Errorf("resource group %q has the property %s=%s, but the storage class specifies %s; "+
+				"change one of them, or use another resource group", g.Name, k, have, want)
 		}
 	}
 	var have v1.AutoSelectFilter

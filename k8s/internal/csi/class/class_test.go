@@ -19,10 +19,14 @@ func TestParameters(t *testing.T) {
 		want       any
 	}{
 		{"autoPlace", "2", func(c Class) any { return *c.Filter.PlaceCount }, v1.FlexInt(2)},
-		{"linstor.csi.linbit.com/PlacementCount", "3", func(c Class) any { return *c.Filter.PlaceCount }, v1.FlexInt(3)},
+		{"linstor.csi.linbit.com/PlacementCount", "3", func(c Class) any {
+			return *c.Filter.PlaceCount
+		}, v1.FlexInt(3)},
 		{"storagePool", "fast slow", func(c Class) any { return c.Filter.StoragePoolList }, []string{"fast", "slow"}},
 		{"resourceGroup", "mine", func(c Class) any { return c.Group }, "mine"},
-		{"layerList", "drbd luks storage", func(c Class) any { return c.Filter.LayerStack }, []string{"DRBD", "LUKS", "STORAGE"}},
+		{"layerList", "drbd luks storage", func(c Class) any {
+			return c.Filter.LayerStack
+		}, []string{"DRBD", "LUKS", "STORAGE"}},
 		{"layerList", "drbd,storage", func(c Class) any { return c.Layers }, []v1.LayerType{"DRBD", "STORAGE"}},
 		{"layerList", "storage", func(c Class) any { return c.Access }, access.Local()},
 		{"encryption", "true", func(c Class) any { return c.Filter.LayerStack }, []string{"DRBD", "LUKS", "STORAGE"}},
@@ -30,16 +34,30 @@ func TestParameters(t *testing.T) {
 		{"allowRemoteVolumeAccess", "false", func(c Class) any { return c.Access }, access.Local()},
 		{"fsOpts", "-N 1000", func(c Class) any { return c.FSOpts }, "-N 1000"},
 		{"mountOpts", "noatime,discard", func(c Class) any { return c.MountOpts }, "noatime,discard"},
-		{"replicasOnDifferent", "topology.kubernetes.io/zone Aux/rack=1", func(c Class) any { return c.Filter.ReplicasOnDifferent }, []string{"Aux/topology/topology.kubernetes.io/zone", "Aux/rack=1"}},
-		{"xReplicasOnDifferent", "zone: 2", func(c Class) any { return c.Filter.XReplicasOnDifferentMap }, map[string]v1.FlexInt{"Aux/topology/zone": 2}},
+		{"replicasOnDifferent", "topology.kubernetes.io/zone Aux/rack=1", func(c Class) any {
+			return c.Filter.ReplicasOnDifferent
+		}, []string{"Aux/topology/topology.kubernetes.io/zone", "Aux/rack=1"}},
+		{"xReplicasOnDifferent", "zone: 2", func(c Class) any {
+			return c.Filter.XReplicasOnDifferentMap
+		}, map[string]v1.FlexInt{"Aux/topology/zone": 2}},
 		{"nodeList", "a b", func(c Class) any { return c.IsManual() }, true},
-		{"DrbdOptions/Net/max-buffers", "36k", func(c Class) any { return c.Props["DrbdOptions/Net/max-buffers"] }, "36k"},
-		{"property.linstor.csi.linbit.com/StorPoolNameDrbdMeta", "meta", func(c Class) any { return c.Props["StorPoolNameDrbdMeta"] }, "meta"},
-		{"qos.linbit.com/rbps", "20Mi", func(c Class) any { return c.Limits["sys/fs/blkio_throttle_read"] }, "20971520"},
+		{"DrbdOptions/Net/max-buffers", "36k", func(c Class) any {
+			return c.Props["DrbdOptions/Net/max-buffers"]
+		}, "36k"},
+		{"property.linstor.csi.linbit.com/StorPoolNameDrbdMeta", "meta", func(c Class) any {
+			return c.Props["StorPoolNameDrbdMeta"]
+		}, "meta"},
+		{"qos.linbit.com/rbps", "20Mi", func(c Class) any {
+			return c.Limits["sys/fs/blkio_throttle_read"]
+		}, "20971520"},
 		{"nfsSquash", "ROOT_squash", func(c Class) any { return c.NFS.Squash }, "root_squash"},
 		{"nfsRecoveryVolumeSize", "100M", func(c Class) any { return c.NFS.StateKiB }, int64(97657)},
-		{"nfsConfigTemplate", "/etc/nfs/mine.tmpl", func(c Class) any { return c.NFS.ConfigTemplate }, "/etc/nfs/mine.tmpl"},
-		{"nfsServiceName", "linstor-csi-nfs", func(c Class) any { return c.NFS }, NFS{Squash: "no_root_squash", StateKiB: 300 << 10}},
+		{"nfsConfigTemplate", "/etc/nfs/mine.tmpl", func(c Class) any {
+			return c.NFS.ConfigTemplate
+		}, "/etc/nfs/mine.tmpl"},
+		{"nfsServiceName", "linstor-csi-nfs", func(c Class) any {
+			return c.NFS
+		}, NFS{Squash: "no_root_squash", StateKiB: 300 << 10}},
 		{"csi.storage.k8s.io/pvc/name", "data-db-0", func(c Class) any { return c.ClaimName }, "data-db-0"},
 		{"other.example/thing", "1", func(c Class) any { return len(c.Props) }, 0},
 	} {
@@ -56,8 +74,10 @@ func TestParameters(t *testing.T) {
 
 func TestBadParameters(t *testing.T) {
 	for key, value := range map[string]string{
-		"replicas": "2", "autoPlace": "two", "placementCount": "0", "layerList": "drbd", "layerlist": "drbd raid storage",
-		"encryption": "perhaps", "placementPolicy": "best", "allowRemoteVolumeAccess": "maybe", "doNotPlaceWithRegex": "(",
+		"replicas": "2", "autoPlace": "two", "placementCount": "0", "layerList": "drbd",
+		"layerlist":  "drbd raid storage",
+		"encryption": "perhaps", "placementPolicy": "best", "allowRemoteVolumeAccess": "maybe",
+		"doNotPlaceWithRegex":  "(",
 		"xReplicasOnDifferent": "zone", "qos.linbit.com/speed": "1", "qos.linbit.com/rbps": "fast",
 		"nfsSquash": "no; Path = /", "nfsConfigTemplate": "/etc/../proc/1/environ", "nfsRecoveryVolumeSize": "1Mi",
 		"postMountXfsOpts": "extsize 2m; open -t /dev/sda", "postmountxfsopts": "extsize 2m\npwrite 0 1",
@@ -79,7 +99,11 @@ func TestResourceGroup(t *testing.T) {
 		return c
 	}
 	two := parse(map[string]string{"autoPlace": "2", "DrbdOptions/Net/protocol": "C"})
-	if same := parse(map[string]string{"linstor.csi.linbit.com/autoplace": "2", "DrbdOptions/Net/protocol": "C", "mountOpts": "noatime"}); same.Group != two.Group {
+	if same := parse(map[string]string{
+		"linstor.csi.linbit.com/autoplace": "2",
+		"DrbdOptions/Net/protocol":         "C",
+		"mountOpts":                        "noatime",
+	}); same.Group != two.Group {
 		t.Errorf("equal settings got different groups: %s and %s", two.Group, same.Group)
 	}
 	if other := parse(map[string]string{"autoPlace": "3"}); other.Group == two.Group {
@@ -104,13 +128,17 @@ func TestResourceGroup(t *testing.T) {
 
 // TestContradictions covers classes that would provide less protection than they request.
 func TestContradictions(t *testing.T) {
-	for _, params := range []map[string]string{{"autoPlace": "2", "placementCount": "1"}, {"autoPlace": "3", "nodeList": "n1 n2"}} {
+	for _, params := range []map[string]string{{
+		"autoPlace":      "2",
+		"placementCount": "1",
+	}, {"autoPlace": "3", "nodeList": "n1 n2"}} {
 		if _, err := Parse(config(), params); err == nil || !strings.Contains(err.Error(), "autoPlace") {
 			t.Errorf("storage class %v: %v", params, err)
 		}
 	}
 	for _, key := range []string{snapshotPrefix + "s3-bucket", driverPrefix + "type", "type"} {
-		if _, err := ParseSnapshots(map[string]string{key: "S3"}); err == nil || !strings.Contains(err.Error(), "type") {
+		if _, err := ParseSnapshots(map[string]string{key: "S3"}); err == nil ||
+			!strings.Contains(err.Error(), "type") {
 			t.Errorf("snapshot class with only %s: %v", key, err)
 		}
 	}

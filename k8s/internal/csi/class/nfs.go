@@ -40,7 +40,8 @@ const defaultTemplate = "/etc/nfs-helper/default-config.tmpl"
 
 func nfsConfig(c *Class, v string) error {
 	if !configPath.MatchString(v) || path.Clean(v) != v {
-		return fmt.Errorf("%q is not the path of a file below /etc in the server pods; mount the file there with nfsServer.podTemplate of the LinstorCluster", v)
+		return fmt.Errorf("%q is not the path of a file below /etc in the server pods; "+
+			"mount the file there with nfsServer.podTemplate of the LinstorCluster", v)
 	}
 	if v != defaultTemplate {
 		c.NFS.ConfigTemplate = v

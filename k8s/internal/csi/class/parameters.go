@@ -27,14 +27,16 @@ type setter func(*Class, string) error
 func parameters(cfg Config) map[string]setter {
 	ignore := func(*Class, string) error { return nil }
 	return map[string]setter{
-		"autoplace":            placeCount,
-		"placementcount":       placeCount,
-		"storagepool":          listParam(func(c *Class, v []string) { c.Filter.StoragePoolList = v }),
-		"resourcegroup":        stringParam(func(c *Class, v string) { c.Group = v }),
-		"layerlist":            layerList,
-		"placementpolicy":      placementPolicy,
-		"replicasonsame":       listParam(func(c *Class, v []string) { c.Filter.ReplicasOnSame = cfg.properties(v) }),
-		"replicasondifferent":  listParam(func(c *Class, v []string) { c.Filter.ReplicasOnDifferent = cfg.properties(v) }),
+		"autoplace":       placeCount,
+		"placementcount":  placeCount,
+		"storagepool":     listParam(func(c *Class, v []string) { c.Filter.StoragePoolList = v }),
+		"resourcegroup":   stringParam(func(c *Class, v string) { c.Group = v }),
+		"layerlist":       layerList,
+		"placementpolicy": placementPolicy,
+		"replicasonsame":  listParam(func(c *Class, v []string) { c.Filter.ReplicasOnSame = cfg.properties(v) }),
+		"replicasondifferent": listParam(func(c *Class, v []string) {
+			c.Filter.ReplicasOnDifferent = cfg.properties(v)
+		}),
 		"xreplicasondifferent": cfg.xReplicasOnDifferent,
 		"nodelist":             listParam(func(c *Class, v []string) { c.Nodes = v }),
 		"clientlist":           listParam(func(c *Class, v []string) { c.Clients = v }),
@@ -104,7 +106,8 @@ func placeCount(c *Class, v string) error {
 		return fmt.Errorf("%q must be a replica count of at least 1", v)
 	}
 	if other := c.Filter.PlaceCount; other != nil && int64(*other) != n {
-		return fmt.Errorf("value %d conflicts with the value %d of autoPlace or placementCount; specify only one of them", n, *other)
+		return fmt.Errorf("value %d conflicts with the value %d of autoPlace or placementCount; "+
+			"specify only one of them", n, *other)
 	}
 	c.Filter.PlaceCount = new(v1.FlexInt(n))
 	return nil
@@ -126,12 +129,14 @@ func overProvision(c *Class, v string) error {
 }
 
 func layerList(c *Class, v string) error {
-	known := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage, v1.LayerTypeLuks, v1.LayerTypeNvme, v1.LayerTypeCache, v1.LayerTypeWritecache}
+	known := []v1.LayerType{v1.LayerTypeDrbd, v1.LayerTypeStorage, v1.LayerTypeLuks, v1.LayerTypeNvme,
+		v1.LayerTypeCache, v1.LayerTypeWritecache}
 	var out []v1.LayerType
 	for _, w := range splitList(v) {
 		l := v1.LayerType(strings.ToUpper(w))
 		if !slices.Contains(known, l) {
-			return fmt.Errorf("unknown layer %q; valid layers are %s", w, strings.ToLower(strings.Join(layerNames(known), ", ")))
+			return fmt.Errorf("unknown layer %q; valid layers are %s",
+				w, strings.ToLower(strings.Join(layerNames(known), ", ")))
 		}
 		out = append(out, l)
 	}
@@ -148,7 +153,8 @@ func placementPolicy(c *Class, v string) error {
 		c.IgnoreTopology = true
 	case "autoplacetopology", "followtopology", "balanced", "manual", "":
 	default:
-		return fmt.Errorf("unknown policy %q; valid policies are AutoPlaceTopology, AutoPlace, FollowTopology, Balanced, Manual", v)
+		return fmt.Errorf("unknown policy %q; valid policies are AutoPlaceTopology, AutoPlace, FollowTopology, "+
+			"Balanced, Manual", v)
 	}
 	return nil
 }

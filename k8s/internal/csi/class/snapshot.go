@@ -82,11 +82,13 @@ func ParseSnapshots(params map[string]string) (Snapshots, error) {
 		}
 	}
 	if s.Kind != handle.InCluster && s.Remote.RemoteName == "" {
-		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster", snapshotPrefix)
+		return s, fmt.Errorf("parameter %sremote-name is missing: it names the remote in the storage cluster",
+			snapshotPrefix)
 	}
 	namesRemote := s.Remote.RemoteName+s.Remote.Bucket+s.Target.URL != ""
 	if namesRemote && params[snapshotPrefix+"type"] == "" {
-		return s, fmt.Errorf("parameter %stype is missing, so no snapshot would be sent to the remote; set it to S3 or Linstor", snapshotPrefix)
+		return s, fmt.Errorf("parameter %stype is missing, so no snapshot would be sent to the remote; "+
+			"set it to S3 or Linstor", snapshotPrefix)
 	}
 	return s, nil
 }

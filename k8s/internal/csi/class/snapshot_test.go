@@ -15,14 +15,19 @@ func TestSnapshotParameters(t *testing.T) {
 		err    string
 	}{
 		{map[string]string{"csi.storage.k8s.io/snapshotter-secret-name": "x"}, "InCluster", ""},
-		{map[string]string{prefix + "type": "s3", prefix + "remote-name": "far", prefix + "allow-incremental": "true", prefix + "full-snapshot-after": "24h"}, "S3", ""},
+		{map[string]string{
+			prefix + "type":                "s3",
+			prefix + "remote-name":         "far",
+			prefix + "allow-incremental":   "true",
+			prefix + "full-snapshot-after": "24h",
+		}, "S3", ""},
 		{map[string]string{prefix + "type": "S3"}, "", "remote-name is missing"},
 		{map[string]string{prefix + "type": "Tape"}, "", "use InCluster, S3 or Linstor"},
 		{map[string]string{prefix + "s3-buckt": "b"}, "", "s3-buckt: unknown"},
 		{map[string]string{prefix + "allow-incremental": "perhaps"}, "", "allow-incremental"},
 	} {
 		s, err := ParseSnapshots(tt.params)
-		if !errorMatches(err, tt.err) || err == nil && s.Kind != tt.kind {
+		if !errorMatches(err, tt.err) || (err == nil && s.Kind != tt.kind) {
 			t.Errorf("%v: %+v, %v; want %s %s", tt.params, s, err, tt.kind, tt.err)
 		}
 	}
@@ -38,13 +43,23 @@ func TestFullBackups(t *testing.T) {
 		have []v1.Backup
 		want bool
 	}{
-		"always full":             {Snapshots{}, []v1.Backup{backupHoursAgo(1, "")}, false},
-		"no limits":               {Snapshots{Incremental: true}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, true},
-		"first":                   {Snapshots{Incremental: true, MaxIncrements: 1}, nil, true},
-		"below the maximum count": {Snapshots{Incremental: true, MaxIncrements: 2}, []v1.Backup{backupHoursAgo(1, "a"), backupHoursAgo(9, "")}, true},
-		"maximum count reached":   {Snapshots{Incremental: true, MaxIncrements: 1}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, false},
-		"full backup too old":     {Snapshots{Incremental: true, FullAfter: 8 * time.Hour}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, false},
-		"full backup deleted":     {Snapshots{Incremental: true}, []v1.Backup{backupHoursAgo(1, "a")}, false},
+		"always full": {Snapshots{}, []v1.Backup{backupHoursAgo(1, "")}, false},
+		"no limits": {Snapshots{Incremental: true},
+			[]v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, true},
+		"first": {Snapshots{Incremental: true, MaxIncrements: 1}, nil, true},
+		"below the maximum count": {Snapshots{
+			Incremental:   true,
+			MaxIncrements: 2,
+		}, []v1.Backup{backupHoursAgo(1, "a"), backupHoursAgo(9, "")}, true},
+		"maximum count reached": {Snapshots{
+			Incremental:   true,
+			MaxIncrements: 1,
+		}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, false},
+		"full backup too old": {Snapshots{
+			Incremental: true,
+			FullAfter:   8 * time.Hour,
+		}, []v1.Backup{backupHoursAgo(9, ""), backupHoursAgo(1, "a")}, false},
+		"full backup deleted": {Snapshots{Incremental: true}, []v1.Backup{backupHoursAgo(1, "a")}, false},
 	} {
 		if got := tt.s.AllowsIncremental(tt.have, now); got != tt.want {
 			t.Errorf("%s: AllowsIncremental = %v", name, got)

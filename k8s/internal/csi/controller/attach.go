@@ -18,7 +18,9 @@ import (
 
 // ControllerPublishVolume makes a volume available on a node. A node without a diskful replica accesses the
 // volume over the network.
-func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerPublishVolumeRequest) (*csi.ControllerPublishVolumeResponse, error) {
+func (s *Server) ControllerPublishVolume(
+	ctx context.Context, r *csi.ControllerPublishVolumeRequest,
+) (*csi.ControllerPublishVolumeResponse, error) {
 	id, node := r.GetVolumeId(), r.GetNodeId()
 	switch {
 	case id == "":
@@ -44,7 +46,8 @@ func (s *Server) ControllerPublishVolume(ctx context.Context, r *csi.ControllerP
 	if err := s.checkReachable(ctx, id, node); err != nil {
 		return nil, err
 	}
-	if r.GetVolumeCapability().GetBlock() != nil && r.GetVolumeCapability().GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
+	if r.GetVolumeCapability().GetBlock() != nil && r.GetVolumeCapability().GetAccessMode().
+		GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
 		if err := s.allowTwoPrimaries(ctx, r.GetVolumeId(), node); err != nil {
 			return nil, err
 		}
@@ -81,7 +84,8 @@ func (s *Server) checkReachable(ctx context.Context, id, node string) error {
 		return rpcError(err, "cannot get node %s", node)
 	}
 	if n.ConnectionStatus != "ONLINE" {
-		return status.Errorf(codes.Unavailable, "the satellite of node %s is %s: %s", node, n.ConnectionStatus, n.ConnectionReason)
+		return status.Errorf(codes.Unavailable, "the satellite of node %s is %s: %s",
+			node, n.ConnectionStatus, n.ConnectionReason)
 	}
 	replicas, err := s.cfg.Client.Resources.List(ctx, id)
 	if err != nil {
@@ -100,13 +104,17 @@ func (s *Server) checkReachable(ctx context.Context, id, node string) error {
 	case len(diskfulNodes) == 0:
 		return status.Errorf(codes.FailedPrecondition, "volume %s has no diskful replica on any node", id)
 	case !remote && !slices.ContainsFunc(diskfulNodes, func(s string) bool { return strings.EqualFold(s, node) }):
-		return status.Errorf(codes.FailedPrecondition, "volume %s is not replicated and its data is on node %s, so it cannot be used on node %s", id, diskfulNodes[0], node)
+		return status.Errorf(codes.FailedPrecondition,
+			"volume %s is not replicated and its data is on node %s, so it cannot be used on node %s",
+			id, diskfulNodes[0], node)
 	}
 	return nil
 }
 
 // ControllerUnpublishVolume detaches a volume from a node by deleting the node's diskless replica.
-func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.ControllerUnpublishVolumeRequest) (*csi.ControllerUnpublishVolumeResponse, error) {
+func (s *Server) ControllerUnpublishVolume(
+	ctx context.Context, r *csi.ControllerUnpublishVolumeRequest,
+) (*csi.ControllerUnpublishVolumeResponse, error) {
 	id, node := r.GetVolumeId(), r.GetNodeId()
 	if id == "" {
 		return nil, status.Error(codes.InvalidArgument, "volume ID is missing")
@@ -129,7 +137,7 @@ func (s *Server) ControllerUnpublishVolume(ctx context.Context, r *csi.Controlle
 		return nil, rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	for _, res := range replicas {
-		if node != "" && !strings.EqualFold(res.NodeName, node) || !isDisklessClient(res) {
+		if (node != "" && !strings.EqualFold(res.NodeName, node)) || !isDisklessClient(res) {
 			continue
 		}
 		_, err := s.cfg.Client.Resources.Delete(ctx, id, res.NodeName, client.KeepTieBreaker())

@@ -18,7 +18,9 @@ import (
 
 // createBackup takes a snapshot and ships it to a bucket or to another cluster. The snapshot is ready when
 // the transfer is complete.
-func (s *Server) createBackup(ctx context.Context, r *csi.CreateSnapshotRequest, name string, c class.Snapshots) (*csi.CreateSnapshotResponse, error) {
+func (s *Server) createBackup(
+	ctx context.Context, r *csi.CreateSnapshotRequest, name string, c class.Snapshots,
+) (*csi.CreateSnapshotResponse, error) {
 	if err := s.ensureRemote(ctx, c, r.GetSecrets()); err != nil {
 		return nil, err
 	}
@@ -35,16 +37,31 @@ func (s *Server) createBackup(ctx context.Context, r *csi.CreateSnapshotRequest,
 	incremental := c.AllowsIncremental(backups, time.Now())
 	var reply *client.Reply
 	if c.Kind == handle.S3 {
-		reply, err = s.cfg.Client.Backups.Create(ctx, remote, v1.BackupCreate{RscName: volume, SnapName: name, Incremental: &incremental})
+		reply, err = s.cfg.Client.Backups.Create(ctx, remote, v1.BackupCreate{
+			RscName:     volume,
+			SnapName:    name,
+			Incremental: &incremental,
+		})
 	} else {
-		reply, err = s.cfg.Client.Backups.Ship(ctx, remote, v1.BackupShip{SrcRscName: volume, SrcSnapName: name, DstRscName: handle.Volume("backup-" + volume),
-			DstStorPool: c.TargetPool, DownloadOnly: true, AllowIncremental: &incremental})
+		reply, err = s.cfg.Client.Backups.Ship(ctx, remote, v1.BackupShip{
+			SrcRscName:       volume,
+			SrcSnapName:      name,
+			DstRscName:       handle.Volume("backup-" + volume),
+			DstStorPool:      c.TargetPool,
+			DownloadOnly:     true,
+			AllowIncremental: &incremental,
+		})
 	}
 	if err != nil {
 		return nil, rpcError(err, "cannot back up volume %s to %s", volume, remote)
 	}
 	s.logWarnings(name, reply)
-	return s.backupResponse(ctx, c, v1.Backup{OriginRsc: volume, OriginSnap: name, StartTimestamp: time.Now().UnixMilli(), Shipping: true})
+	return s.backupResponse(ctx, c, v1.Backup{
+		OriginRsc:      volume,
+		OriginSnap:     name,
+		StartTimestamp: time.Now().UnixMilli(),
+		Shipping:       true,
+	})
 }
 
 func (s *Server) listBackups(ctx context.Context, remote string, filters ...client.Option) ([]v1.Backup, error) {
@@ -59,13 +76,16 @@ func (s *Server) listBackups(ctx context.Context, remote string, filters ...clie
 	return out, nil
 }
 
-func (s *Server) backupResponse(ctx context.Context, c class.Snapshots, b v1.Backup) (*csi.CreateSnapshotResponse, error) {
+func (s *Server) backupResponse(
+	ctx context.Context, c class.Snapshots, b v1.Backup,
+) (*csi.CreateSnapshotResponse, error) {
 	out, err := s.backupToCSI(ctx, c.Kind, c.Remote.RemoteName, b)
 	if err != nil {
 		return nil, err
 	}
 	if c.DeleteLocal && c.Kind == handle.S3 && out.GetReadyToUse() {
-		if _, err := s.cfg.Client.Snapshots.Delete(ctx, b.OriginRsc, b.OriginSnap); err != nil && !client.IsNotFound(err) {
+		if _, err := s.cfg.Client.Snapshots.Delete(ctx, b.OriginRsc, b.OriginSnap); err != nil &&
+			!client.IsNotFound(err) {
 			return nil, rpcError(err, "cannot delete local snapshot %s", b.OriginSnap)
 		}
 	}
@@ -75,10 +95,21 @@ func (s *Server) backupResponse(ctx context.Context, c class.Snapshots, b v1.Bac
 // backupToCSI converts a backup to a CSI snapshot.
 func (s *Server) backupToCSI(ctx context.Context, kind, remote string, b v1.Backup) (*csi.Snapshot, error) {
 	if !b.Shipping && !b.Success {
-		return nil, status.Errorf(codes.Internal, "backup of volume %s to %s failed: %s; delete the snapshot and create a new one", b.OriginRsc, remote, b.FailMessages)
+		return nil, status.Errorf(codes.Internal,
+			"backup of volume %s to %s failed: %s; delete the snapshot and create a new one",
+			b.OriginRsc, remote, b.FailMessages)
 	}
-	out := &csi.Snapshot{SourceVolumeId: b.OriginRsc, ReadyToUse: b.Success && !b.Shipping, CreationTime: timestamppb.New(time.UnixMilli(b.StartTimestamp)),
-		SnapshotId: handle.SnapshotID{Kind: kind, Remote: remote, Resource: b.OriginRsc, Name: b.OriginSnap}.String()}
+	out := &csi.Snapshot{
+		SourceVolumeId: b.OriginRsc,
+		ReadyToUse:     b.Success && !b.Shipping,
+		CreationTime:   timestamppb.New(time.UnixMilli(b.StartTimestamp)),
+		SnapshotId: handle.SnapshotID{
+			Kind:     kind,
+			Remote:   remote,
+			Resource: b.OriginRsc,
+			Name:     b.OriginSnap,
+		}.String(),
+	}
 	vd, err := s.cfg.Client.VolumeDefinitions.Get(ctx, b.OriginRsc, 0)
 	if err != nil && !client.IsNotFound(err) {
 		return nil, rpcError(err, "cannot get volume %s", b.OriginRsc)
@@ -132,7 +163,8 @@ func (s *Server) findBackup(ctx context.Context, h handle.SnapshotID) (remote st
 			return r, append(backups, b)[0], err
 		}
 	}
-	return "", b, status.Errorf(codes.NotFound, "snapshot %s not found, and there is no backup of that name in %s", h, strings.Join(remotes, ", "))
+	return "", b, status.Errorf(codes.NotFound, "snapshot %s not found, and there is no backup of that name in %s",
+		h, strings.Join(remotes, ", "))
 }
 
 // downloadBackup starts downloading a backup to a node, as a snapshot of the resource it was taken from. That
@@ -147,7 +179,8 @@ func (s *Server) downloadBackup(ctx context.Context, o volumeSpec, nodes nodeLis
 		return err
 	}
 	if !b.Restorable {
-		return status.Errorf(codes.Unavailable, "backup %s in %s cannot be restored (yet): %s", b.ID, remote, b.FailMessages)
+		return status.Errorf(codes.Unavailable, "backup %s in %s cannot be restored (yet): %s",
+			b.ID, remote, b.FailMessages)
 	}
 	var all []string
 	for _, n := range nodes {
@@ -171,13 +204,16 @@ func (s *Server) downloadBackup(ctx context.Context, o volumeSpec, nodes nodeLis
 	}
 	if absent {
 		// A definition that was created only for the snapshot is deleted together with the snapshot.
-		_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, b.OriginRsc, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propDeleted: "true"},
-			DeleteProps: []string{propCompleted, propStarted}})
+		_, err := s.cfg.Client.ResourceDefinitions.Modify(ctx, b.OriginRsc, v1.ResourceDefinitionModify{
+			OverrideProps: map[string]string{propDeleted: "true"},
+			DeleteProps:   []string{propCompleted, propStarted},
+		})
 		if err != nil {
 			return rpcError(err, "cannot mark volume %s for cleanup", b.OriginRsc)
 		}
 	}
-	return status.Errorf(codes.Unavailable, "backup %s is being downloaded from %s by node %s; Kubernetes will retry", b.ID, remote, candidates[0])
+	return status.Errorf(codes.Unavailable, "backup %s is being downloaded from %s by node %s; Kubernetes will retry",
+		b.ID, remote, candidates[0])
 }
 
 // deleteBackup deletes the backup that a handle refers to from its bucket.
@@ -190,12 +226,17 @@ func (s *Server) deleteBackup(ctx context.Context, h handle.SnapshotID) error {
 		return err
 	}
 	if b.Shipping {
-		if _, err := s.cfg.Client.Backups.Abort(ctx, remote, v1.BackupAbort{RscName: b.OriginRsc, Snapshot: b.OriginSnap, Create: true}); err != nil && !client.IsNotFound(err) {
+		if _, err := s.cfg.Client.Backups.Abort(ctx, remote, v1.BackupAbort{
+			RscName:  b.OriginRsc,
+			Snapshot: b.OriginSnap,
+			Create:   true,
+		}); err != nil && !client.IsNotFound(err) {
 			return rpcError(err, "cannot abort the backup of volume %s to %s", b.OriginRsc, remote)
 		}
 		return nil
 	}
-	if _, err := s.cfg.Client.Backups.Delete(ctx, remote, client.Query("id", b.ID)); err != nil && !client.IsNotFound(err) {
+	if _, err := s.cfg.Client.Backups.Delete(ctx, remote, client.Query("id", b.ID)); err != nil &&
+		!client.IsNotFound(err) {
 		return rpcError(err, "cannot delete backup %s from %s", b.ID, remote)
 	}
 	return nil

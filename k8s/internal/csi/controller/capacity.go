@@ -59,13 +59,17 @@ func (s *Server) GetCapacity(ctx context.Context, r *csi.GetCapacityRequest) (*c
 		}
 		available, largest = min(available, limit), min(largest, limit)
 	}
-	return &csi.GetCapacityResponse{AvailableCapacity: available * 1024, MaximumVolumeSize: wrapperspb.Int64(largest * 1024)}, nil
+	return &csi.GetCapacityResponse{
+		AvailableCapacity: available * 1024,
+		MaximumVolumeSize: wrapperspb.Int64(largest * 1024),
+	}, nil
 }
 
 // unreservedKiB returns the size of the class's pools on the given nodes, multiplied by overProvision, minus
 // the size of their volumes.
 func (s *Server) unreservedKiB(ctx context.Context, c class.Class, nodeNames []string) (int64, error) {
-	filters := []client.Option{client.Filter("nodes", nodeNames...), client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}
+	filters := []client.Option{client.Filter("nodes", nodeNames...),
+		client.Filter("storage_pools", c.Filter.StoragePoolList...), client.Cached()}
 	pools, err := s.cfg.Client.StoragePools.View(ctx, filters...)
 	if err != nil {
 		return 0, rpcError(err, "cannot list the storage pools")

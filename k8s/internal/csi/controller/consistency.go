@@ -45,18 +45,25 @@ func (s *Server) withConsistencyGroup(ctx context.Context, spec volumeSpec, requ
 			return spec, status.Errorf(codes.Unavailable, "cannot get the claim's consistency group: %v", err)
 		}
 	}
-	from, _ := handle.ParseSnapshot(spec.source.GetSnapshot().GetSnapshotId()) // an invalid ID is rejected when it is looked up
+	// an invalid ID is rejected when it is looked up
+	from, _ := handle.ParseSnapshot(spec.source.GetSnapshot().GetSnapshotId())
 	switch {
 	case group == "" && isConsistencyGroup(spec.id):
 		return spec, status.Errorf(codes.InvalidArgument, "the name %s is reserved for consistency groups", spec.id)
-	case isConsistencyGroup(handle.Resource(spec.source.GetVolume().GetVolumeId())), spec.source != nil && (group != "") != isConsistencyGroup(from.Resource):
-		return spec, status.Error(codes.InvalidArgument, "a consistency group can only be copied in its entirety: take a VolumeGroupSnapshot of it, and restore its snapshots to claims with a new label linstor.csi.linbit.com/consistency-group")
+	case isConsistencyGroup(handle.Resource(spec.source.GetVolume().GetVolumeId())), spec.source != nil &&
+		(group != "") != isConsistencyGroup(from.Resource):
+		return spec, status.Error(codes.InvalidArgument,
+			"a consistency group can only be copied in its entirety: take a VolumeGroupSnapshot of it, "+
+				"and restore its snapshots to claims with a new label linstor.csi.linbit.com/consistency-group")
 	case group == "":
 		return spec, nil
 	case spec.shared:
-		return spec, status.Error(codes.InvalidArgument, "a file system with the access mode ReadWriteMany cannot be in a consistency group; remove the claim's label")
+		return spec, status.Error(codes.InvalidArgument,
+			"a file system with the access mode ReadWriteMany cannot be in a consistency group; "+
+				"remove the claim's label")
 	}
-	spec.id, spec.member, spec.number = handle.ConsistencyGroup(spec.class.ClaimNamespace, group), requested, from.Number
+	spec.id, spec.member, spec.number = handle.ConsistencyGroup(spec.class.ClaimNamespace, group),
+		requested, from.Number
 	if spec.source != nil {
 		spec.origin = from.Resource + "/" + from.Name
 	}
@@ -74,9 +81,15 @@ func (s *Server) ensureMember(ctx context.Context, spec *volumeSpec) (int64, err
 	switch {
 	case err != nil:
 	case rd.Props[propOrigin] != spec.origin && (spec.origin != "" || !complete):
-		return 0, status.Errorf(codes.FailedPrecondition, "consistency group %s was created from a different source; restore all claims from one group snapshot, with a new label", spec.id)
-	case rd.ResourceGroupName != spec.class.Group && (rd.Props[propStarted] != "" || !strings.HasPrefix(spec.class.Group, "sc-")): // linstor-csi derives different group names
-		return 0, status.Errorf(codes.InvalidArgument, "consistency group %s was created with a different storage class; use the same class for all its claims", spec.id)
+		return 0, status.Errorf(codes.FailedPrecondition,
+			"consistency group %s was created from a different source; restore all claims from one group snapshot, "+
+				"with a new label", spec.id)
+	// linstor-csi derives different group names
+	case rd.ResourceGroupName != spec.class.Group &&
+		(rd.Props[propStarted] != "" || !strings.HasPrefix(spec.class.Group, "sc-")):
+		return 0, status.Errorf(codes.InvalidArgument,
+			"consistency group %s was created with a different storage class; use the same class for all its claims",
+			spec.id)
 	}
 	if spec.source == nil {
 		spec.number = memberNumber(rd.VolumeDefinitions, spec.member)
@@ -119,9 +132,11 @@ func (s *Server) claimMember(ctx context.Context, spec volumeSpec) error {
 	switch owner := vd.Props[propMember]; {
 	case err != nil:
 	case owner == "":
-		_, err = s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number, v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.member}})
+		_, err = s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number,
+			v1.VolumeDefinitionModify{OverrideProps: map[string]string{propMember: spec.member}})
 	case owner != spec.member:
-		return status.Errorf(codes.AlreadyExists, "the snapshot was already restored in this consistency group as %s; use a new label", owner)
+		return status.Errorf(codes.AlreadyExists,
+			"the snapshot was already restored in this consistency group as %s; use a new label", owner)
 	}
 	if err != nil {
 		return rpcError(err, "cannot claim volume %d of consistency group %s", spec.number, spec.id)
@@ -137,12 +152,15 @@ func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
 		return err
 	}
 	for _, vd := range rd.VolumeDefinitions {
-		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, numberOf(vd), v1.VolumeDefinitionModify{DeleteProps: []string{propMember}}); err != nil {
+		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, numberOf(vd),
+			v1.VolumeDefinitionModify{DeleteProps: []string{propMember}}); err != nil {
 			return rpcError(err, "cannot prepare the volumes of consistency group %s", spec.id)
 		}
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propOrigin: spec.origin},
-		DeleteNamespaces: []string{strings.TrimSuffix(propAttached, "/")}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, spec.id, v1.ResourceDefinitionModify{
+		OverrideProps:    map[string]string{propOrigin: spec.origin},
+		DeleteNamespaces: []string{strings.TrimSuffix(propAttached, "/")},
+	})
 	if err != nil {
 		return rpcError(err, "cannot prepare consistency group %s", spec.id)
 	}
@@ -154,7 +172,9 @@ func (s *Server) clearSourceProps(ctx context.Context, spec volumeSpec) error {
 // count as members.
 func (s *Server) deleteMember(ctx context.Context, resource string, number int32) (last bool, err error) {
 	rd, err := s.getDefinitionWithVolumes(ctx, resource)
-	if err != nil || !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool { return numberOf(vd) == number }) {
+	if err != nil || !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
+		return numberOf(vd) == number
+	}) {
 		return false, err
 	}
 	if !slices.ContainsFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
@@ -170,7 +190,9 @@ func (s *Server) deleteMember(ctx context.Context, resource string, number int32
 
 // recordAttachment records whether a member of a group is attached to a node. It reports whether any member
 // is attached there afterwards, because the members share the node's replica.
-func (s *Server) recordAttachment(ctx context.Context, resource string, number int32, node string, attached bool) (anyAttached bool, err error) {
+func (s *Server) recordAttachment(
+	ctx context.Context, resource string, number int32, node string, attached bool,
+) (anyAttached bool, err error) {
 	if !isConsistencyGroup(resource) || node == "" {
 		return false, nil
 	}
@@ -186,7 +208,9 @@ func (s *Server) recordAttachment(ctx context.Context, resource string, number i
 	if err != nil && !client.IsNotFound(err) {
 		return false, rpcError(err, "cannot record the attachments of consistency group %s", resource)
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Keys(rd.Props)), func(key string) bool { return strings.HasPrefix(key, prefix) }), nil
+	return slices.ContainsFunc(slices.Collect(maps.Keys(rd.Props)), func(key string) bool {
+		return strings.HasPrefix(key, prefix)
+	}), nil
 }
 
 // splitByVolume returns one copy of a snapshot for each of its CSI volumes, with that volume's definition

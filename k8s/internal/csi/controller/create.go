@@ -77,7 +77,12 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 	if err != nil {
 		return nil, err
 	}
-	out := &csi.Volume{VolumeId: handle.Join(spec.id, spec.number), CapacityBytes: size * 1024, VolumeContext: volumeContext(spec.class), ContentSource: spec.source}
+	out := &csi.Volume{
+		VolumeId:      handle.Join(spec.id, spec.number),
+		CapacityBytes: size * 1024,
+		VolumeContext: volumeContext(spec.class),
+		ContentSource: spec.source,
+	}
 	if spec.shared {
 		s.addShareContext(spec, out.VolumeContext)
 		return &csi.CreateVolumeResponse{Volume: out}, nil // every node can reach the NFS server
@@ -89,7 +94,11 @@ func (s *Server) CreateVolume(ctx context.Context, r *csi.CreateVolumeRequest) (
 }
 
 func (s *Server) parseVolumeSpec(r *csi.CreateVolumeRequest) (volumeSpec, error) {
-	spec := volumeSpec{size: r.GetCapacityRange(), source: r.GetVolumeContentSource(), topology: r.GetAccessibilityRequirements()}
+	spec := volumeSpec{
+		size:     r.GetCapacityRange(),
+		source:   r.GetVolumeContentSource(),
+		topology: r.GetAccessibilityRequirements(),
+	}
 	if r.GetName() == "" {
 		return spec, status.Error(codes.InvalidArgument, "volume name is missing")
 	}
@@ -124,7 +133,9 @@ func (s *Server) ensureVolume(ctx context.Context, spec volumeSpec) (int64, erro
 		return s.checkExisting(ctx, spec, rd)
 	}
 	if err == nil && rd.Props[propStarted] == "" {
-		return 0, status.Errorf(codes.AlreadyExists, "resource %s already exists and was not created for this claim, so its data is left untouched; delete the resource and its snapshots if they are no longer needed, or choose another name", spec.id)
+		return 0, status.Errorf(codes.AlreadyExists,
+			"resource %s already exists and was not created for this claim, so its data is left untouched; "+
+				"delete the resource and its snapshots if they are no longer needed, or choose another name", spec.id)
 	}
 	size, err := s.provision(ctx, spec, err == nil)
 	if err == nil && spec.origin != "" {
@@ -149,11 +160,17 @@ func (s *Server) checkExisting(ctx context.Context, spec volumeSpec, rd v1.Resou
 	isGenerated := func(group string) bool { return strings.HasPrefix(group, "sc-") }
 	switch {
 	case !satisfiesRange(vd.SizeKiB, spec.size, spec.fs):
-		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with %d KiB, but %d KiB were requested", spec.id, vd.SizeKiB, spec.sizeKiB)
+		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with %d KiB, but %d KiB were requested",
+			spec.id, vd.SizeKiB, spec.sizeKiB)
 	case vd.Props[propFS] != spec.fs && vd.Props[propFS] != "":
-		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists with the file system %q, but %q was requested", spec.id, vd.Props[propFS], spec.fs)
-	case rd.ResourceGroupName != spec.class.Group && (!isGenerated(rd.ResourceGroupName) || !isGenerated(spec.class.Group)):
-		return 0, status.Errorf(codes.AlreadyExists, "volume %s already exists in the resource group %s, but %s was requested", spec.id, rd.ResourceGroupName, spec.class.Group)
+		return 0, status.Errorf(codes.AlreadyExists,
+			"volume %s already exists with the file system %q, but %q was requested",
+			spec.id, vd.Props[propFS], spec.fs)
+	case rd.ResourceGroupName != spec.class.Group &&
+		(!isGenerated(rd.ResourceGroupName) || !isGenerated(spec.class.Group)):
+		return 0, status.Errorf(codes.AlreadyExists,
+			"volume %s already exists in the resource group %s, but %s was requested",
+			spec.id, rd.ResourceGroupName, spec.class.Group)
 	}
 	return vd.SizeKiB, nil
 }

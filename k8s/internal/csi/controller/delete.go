@@ -44,7 +44,8 @@ func (s *Server) DeleteVolume(ctx context.Context, r *csi.DeleteVolumeRequest) (
 		return nil, rpcError(err, "cannot list the replicas of volume %s", id)
 	}
 	if node := rd.Props[propExportNode]; node != "" {
-		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still exported over NFS on node %s; its server is being stopped", id, node)
+		return nil, status.Errorf(codes.FailedPrecondition,
+			"volume %s is still exported over NFS on node %s; its server is being stopped", id, node)
 	}
 	for _, r := range replicas {
 		if r.State != nil && r.State.InUse != nil && *r.State.InUse {

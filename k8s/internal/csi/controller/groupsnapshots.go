@@ -18,7 +18,9 @@ import (
 )
 
 // GroupControllerGetCapabilities reports support for volume group snapshots.
-func (s *Server) GroupControllerGetCapabilities(context.Context, *csi.GroupControllerGetCapabilitiesRequest) (*csi.GroupControllerGetCapabilitiesResponse, error) {
+func (s *Server) GroupControllerGetCapabilities(
+	context.Context, *csi.GroupControllerGetCapabilitiesRequest,
+) (*csi.GroupControllerGetCapabilitiesResponse, error) {
 	return &csi.GroupControllerGetCapabilitiesResponse{Capabilities: []*csi.GroupControllerServiceCapability{{
 		Type: &csi.GroupControllerServiceCapability_Rpc{Rpc: &csi.GroupControllerServiceCapability_RPC{
 			Type: csi.GroupControllerServiceCapability_RPC_CREATE_DELETE_GET_VOLUME_GROUP_SNAPSHOT}}}}}, nil
@@ -26,12 +28,15 @@ func (s *Server) GroupControllerGetCapabilities(context.Context, *csi.GroupContr
 
 // CreateVolumeGroupSnapshot takes snapshots of several volumes at the same instant. All of them get the name
 // of the group snapshot.
-func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVolumeGroupSnapshotRequest) (*csi.CreateVolumeGroupSnapshotResponse, error) {
+func (s *Server) CreateVolumeGroupSnapshot(
+	ctx context.Context, r *csi.CreateVolumeGroupSnapshotRequest,
+) (*csi.CreateVolumeGroupSnapshotResponse, error) {
 	if r.GetName() == "" || len(r.GetSourceVolumeIds()) == 0 {
 		return nil, status.Error(codes.InvalidArgument, "group snapshot name or source volume IDs are missing")
 	}
 	if c, err := class.ParseSnapshots(r.GetParameters()); err != nil || c.Kind != handle.InCluster {
-		return nil, status.Errorf(codes.InvalidArgument, "volume group snapshot class: %v", cmp.Or(err, errors.New("group snapshots cannot be sent to remotes; use the type InCluster")))
+		return nil, status.Errorf(codes.InvalidArgument, "volume group snapshot class: %v",
+			cmp.Or(err, errors.New("group snapshots cannot be sent to remotes; use the type InCluster")))
 	}
 	var resources []string
 	for _, id := range r.GetSourceVolumeIds() {
@@ -67,9 +72,12 @@ func (s *Server) CreateVolumeGroupSnapshot(ctx context.Context, r *csi.CreateVol
 		sources = append(sources, snap.ResourceName)
 	}
 	if sources = slices.Compact(sources); !slices.Equal(sources, resources) {
-		return nil, status.Errorf(codes.AlreadyExists, "group snapshot %s already exists for the volumes %v", name, sources)
+		return nil, status.Errorf(codes.AlreadyExists, "group snapshot %s already exists for the volumes %v",
+			name, sources)
 	}
-	snaps = slices.DeleteFunc(snaps, func(snap v1.Snapshot) bool { return !slices.Contains(r.GetSourceVolumeIds(), sourceOf(snap)) })
+	snaps = slices.DeleteFunc(snaps, func(snap v1.Snapshot) bool {
+		return !slices.Contains(r.GetSourceVolumeIds(), sourceOf(snap))
+	})
 	out, err := groupSnapshotToCSI(name, snaps)
 	if err != nil {
 		return nil, err
@@ -91,7 +99,9 @@ func groupSnapshotToCSI(name string, members []v1.Snapshot) (*csi.VolumeGroupSna
 	for _, m := range members {
 		d, ok := snapshotToCSI(m)
 		if !ok {
-			return nil, status.Errorf(codes.Internal, "snapshot %s of volume %s failed (%v); delete the group snapshot and create a new one", m.Name, m.ResourceName, m.Flags)
+			return nil, status.Errorf(codes.Internal,
+				"snapshot %s of volume %s failed (%v); delete the group snapshot and create a new one",
+				m.Name, m.ResourceName, m.Flags)
 		}
 		d.GroupSnapshotId = name
 		out.Snapshots = append(out.Snapshots, d)
@@ -102,7 +112,9 @@ func groupSnapshotToCSI(name string, members []v1.Snapshot) (*csi.VolumeGroupSna
 }
 
 // GetVolumeGroupSnapshot returns the state of a group snapshot.
-func (s *Server) GetVolumeGroupSnapshot(ctx context.Context, r *csi.GetVolumeGroupSnapshotRequest) (*csi.GetVolumeGroupSnapshotResponse, error) {
+func (s *Server) GetVolumeGroupSnapshot(
+	ctx context.Context, r *csi.GetVolumeGroupSnapshotRequest,
+) (*csi.GetVolumeGroupSnapshotResponse, error) {
 	snaps, err := s.groupMembers(ctx, r.GetGroupSnapshotId(), r.GetSnapshotIds())
 	if err != nil {
 		return nil, err
@@ -129,20 +141,24 @@ func (s *Server) groupMembers(ctx context.Context, group string, ids []string) (
 	for _, snap := range snaps {
 		id := localID(snap)
 		if len(ids) > 0 && !isConsistencyGroup(snap.ResourceName) && !slices.Contains(ids, id) {
-			return nil, status.Errorf(codes.InvalidArgument, "snapshot %s belongs to group snapshot %s but is not listed in the request", id, group)
+			return nil, status.Errorf(codes.InvalidArgument,
+				"snapshot %s belongs to group snapshot %s but is not listed in the request", id, group)
 		}
 	}
 	return snaps, nil
 }
 
 // DeleteVolumeGroupSnapshot deletes all snapshots of a group snapshot.
-func (s *Server) DeleteVolumeGroupSnapshot(ctx context.Context, r *csi.DeleteVolumeGroupSnapshotRequest) (*csi.DeleteVolumeGroupSnapshotResponse, error) {
+func (s *Server) DeleteVolumeGroupSnapshot(
+	ctx context.Context, r *csi.DeleteVolumeGroupSnapshotRequest,
+) (*csi.DeleteVolumeGroupSnapshotResponse, error) {
 	snaps, err := s.groupMembers(ctx, r.GetGroupSnapshotId(), r.GetSnapshotIds())
 	if err != nil {
 		return nil, err
 	}
 	for _, snap := range snaps {
-		if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil && !client.IsNotFound(err) {
+		if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil &&
+			!client.IsNotFound(err) {
 			return nil, rpcError(err, "cannot delete snapshot %s of volume %s", snap.Name, snap.ResourceName)
 		}
 		if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {

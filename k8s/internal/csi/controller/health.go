@@ -13,7 +13,9 @@ import (
 )
 
 // ControllerGetVolumeHealth reports whether all replicas of a volume are usable.
-func (s *Server) ControllerGetVolumeHealth(ctx context.Context, r *csi.ControllerGetVolumeHealthRequest) (*csi.ControllerGetVolumeHealthResponse, error) {
+func (s *Server) ControllerGetVolumeHealth(
+	ctx context.Context, r *csi.ControllerGetVolumeHealthRequest,
+) (*csi.ControllerGetVolumeHealthResponse, error) {
 	id, _ := share.ParseServerHandle(r.GetVolumeId())
 	rd, err := s.getVolume(ctx, id)
 	if err != nil {
@@ -27,8 +29,13 @@ func (s *Server) ControllerGetVolumeHealth(ctx context.Context, r *csi.Controlle
 }
 
 // ControllerListVolumeHealth reports the health of all volumes.
-func (s *Server) ControllerListVolumeHealth(ctx context.Context, r *csi.ControllerListVolumeHealthRequest) (*csi.ControllerListVolumeHealthResponse, error) {
-	page, err := s.ListVolumes(ctx, &csi.ListVolumesRequest{MaxEntries: r.GetMaxEntries(), StartingToken: r.GetStartingToken()})
+func (s *Server) ControllerListVolumeHealth(
+	ctx context.Context, r *csi.ControllerListVolumeHealthRequest,
+) (*csi.ControllerListVolumeHealthResponse, error) {
+	page, err := s.ListVolumes(ctx, &csi.ListVolumesRequest{
+		MaxEntries:    r.GetMaxEntries(),
+		StartingToken: r.GetStartingToken(),
+	})
 	if err != nil {
 		return nil, err
 	}

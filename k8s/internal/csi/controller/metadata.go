@@ -17,18 +17,26 @@ import (
 const blocksPerMessage = 4096
 
 // GetMetadataAllocated streams the ranges of a snapshot that hold data.
-func (s *Server) GetMetadataAllocated(r *csi.GetMetadataAllocatedRequest, stream csi.SnapshotMetadata_GetMetadataAllocatedServer) error {
+func (s *Server) GetMetadataAllocated(
+	r *csi.GetMetadataAllocatedRequest, stream csi.SnapshotMetadata_GetMetadataAllocatedServer,
+) error {
 	extents, err := s.extents(stream.Context(), r.GetSnapshotId(), "")
 	if err != nil {
 		return err
 	}
 	return sendBlocks(extents, r.GetStartingOffset(), r.GetMaxResults(), func(blocks []*csi.BlockMetadata) error {
-		return stream.Send(&csi.GetMetadataAllocatedResponse{BlockMetadataType: csi.BlockMetadataType_VARIABLE_LENGTH, VolumeCapacityBytes: extents.SizeBytes, BlockMetadata: blocks})
+		return stream.Send(&csi.GetMetadataAllocatedResponse{
+			BlockMetadataType:   csi.BlockMetadataType_VARIABLE_LENGTH,
+			VolumeCapacityBytes: extents.SizeBytes,
+			BlockMetadata:       blocks,
+		})
 	})
 }
 
 // GetMetadataDelta streams the ranges in which two snapshots of a volume differ.
-func (s *Server) GetMetadataDelta(r *csi.GetMetadataDeltaRequest, stream csi.SnapshotMetadata_GetMetadataDeltaServer) error {
+func (s *Server) GetMetadataDelta(
+	r *csi.GetMetadataDeltaRequest, stream csi.SnapshotMetadata_GetMetadataDeltaServer,
+) error {
 	if r.GetBaseSnapshotId() == "" {
 		return status.Error(codes.InvalidArgument, "base snapshot ID is missing")
 	}
@@ -37,7 +45,11 @@ func (s *Server) GetMetadataDelta(r *csi.GetMetadataDeltaRequest, stream csi.Sna
 		return err
 	}
 	return sendBlocks(extents, r.GetStartingOffset(), r.GetMaxResults(), func(blocks []*csi.BlockMetadata) error {
-		return stream.Send(&csi.GetMetadataDeltaResponse{BlockMetadataType: csi.BlockMetadataType_VARIABLE_LENGTH, VolumeCapacityBytes: extents.SizeBytes, BlockMetadata: blocks})
+		return stream.Send(&csi.GetMetadataDeltaResponse{
+			BlockMetadataType:   csi.BlockMetadataType_VARIABLE_LENGTH,
+			VolumeCapacityBytes: extents.SizeBytes,
+			BlockMetadata:       blocks,
+		})
 	})
 }
 
@@ -56,7 +68,8 @@ func (s *Server) extents(ctx context.Context, id, baseID string) (out v1.Snapsho
 			return out, err
 		}
 		if sourceOf(base) != sourceOf(snap) {
-			return out, status.Errorf(codes.InvalidArgument, "the snapshots belong to different volumes, %s and %s", sourceOf(base), sourceOf(snap))
+			return out, status.Errorf(codes.InvalidArgument, "the snapshots belong to different volumes, %s and %s",
+				sourceOf(base), sourceOf(snap))
 		}
 		options = append(options, client.Query("base", base.Name))
 	}
@@ -74,7 +87,8 @@ func sendBlocks(all v1.SnapshotExtents, from int64, limit int32, send func([]*cs
 		return status.Error(codes.InvalidArgument, "max_results is negative")
 	}
 	if from < 0 || from > all.SizeBytes {
-		return status.Errorf(codes.OutOfRange, "starting_offset %d is outside the volume of %d bytes", from, all.SizeBytes)
+		return status.Errorf(codes.OutOfRange, "starting_offset %d is outside the volume of %d bytes",
+			from, all.SizeBytes)
 	}
 	var blocks []*csi.BlockMetadata
 	for _, e := range all.Extents {

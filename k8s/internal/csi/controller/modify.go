@@ -21,7 +21,9 @@ import (
 const propClassKeys = "Aux/csi-volume-attributes-class"
 
 // ControllerModifyVolume applies a volume attributes class to a volume, which may be in use.
-func (s *Server) ControllerModifyVolume(ctx context.Context, r *csi.ControllerModifyVolumeRequest) (*csi.ControllerModifyVolumeResponse, error) {
+func (s *Server) ControllerModifyVolume(
+	ctx context.Context, r *csi.ControllerModifyVolumeRequest,
+) (*csi.ControllerModifyVolumeResponse, error) {
 	rd, err := s.getVolume(ctx, r.GetVolumeId())
 	if err != nil {
 		return nil, err
@@ -55,11 +57,16 @@ func (s *Server) applyChanges(ctx context.Context, rd v1.ResourceDefinition, c c
 		return rpcError(err, "cannot list the replicas of volume %s", rd.Name)
 	}
 	all = slices.DeleteFunc(all, func(r v1.ResourceWithVolumes) bool { return !topology.HasDisk(r.Resource) })
-	if c.Replicas > 1 && !slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool { return l.Type == v1.LayerTypeDrbd }) {
-		return status.Errorf(codes.InvalidArgument, "volume attributes class: parameter autoPlace: volume %s is not replicated, so there can be only one replica", rd.Name)
+	if c.Replicas > 1 && !slices.ContainsFunc(rd.LayerData, func(l v1.ResourceDefinitionLayer) bool {
+		return l.Type == v1.LayerTypeDrbd
+	}) {
+		return status.Errorf(codes.InvalidArgument,
+			"volume attributes class: parameter autoPlace: volume %s is not replicated, "+
+				"so there can be only one replica", rd.Name)
 	}
 	if len(all) < c.Replicas {
-		_, err := s.cfg.Client.Resources.Autoplace(ctx, rd.Name, v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(c.Replicas))}})
+		_, err := s.cfg.Client.Resources.Autoplace(ctx, rd.Name,
+			v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(c.Replicas))}})
 		if err != nil {
 			return rpcError(err, "cannot place %d replicas of volume %s", c.Replicas, rd.Name)
 		}

@@ -23,7 +23,8 @@ func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, reques
 		return rpcError(err, "cannot get volume %s", spec.id)
 	}
 	if rd.Props[propClaimNamespace] != spec.class.ClaimNamespace || rd.Props[propClaim] != spec.class.ClaimName {
-		return status.Errorf(codes.AlreadyExists, "parameter usePvcName: volume %s was not created for this claim, so its data is left untouched; choose another name for the claim", spec.id)
+		return status.Errorf(codes.AlreadyExists, "parameter usePvcName: volume %s was not created for this claim, "+
+			"so its data is left untouched; choose another name for the claim", spec.id)
 	}
 	if s.cfg.Kube == nil {
 		return nil
@@ -36,7 +37,9 @@ func (s *Server) checkNameAvailable(ctx context.Context, spec volumeSpec, reques
 	}
 	for _, pv := range volumes {
 		if pv.Name != requested && pv.Policy == "Delete" {
-			return status.Errorf(codes.FailedPrecondition, "parameter usePvcName: volume %s will be deleted with persistent volume %s of an earlier claim; Kubernetes will retry after the deletion", spec.id, pv.Name)
+			return status.Errorf(codes.FailedPrecondition,
+				"parameter usePvcName: volume %s will be deleted with persistent volume %s of an earlier claim; "+
+					"Kubernetes will retry after the deletion", spec.id, pv.Name)
 		}
 	}
 	return nil

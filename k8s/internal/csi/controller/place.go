@@ -49,7 +49,9 @@ func (s *Server) listNodes(ctx context.Context) (nodeList, error) {
 func (ns nodeList) diskfulTopology(replicas []v1.Resource) []access.Segments {
 	var out []access.Segments
 	for _, n := range ns {
-		if slices.ContainsFunc(replicas, func(r v1.Resource) bool { return topology.HasDisk(r) && strings.EqualFold(r.NodeName, n.name) }) {
+		if slices.ContainsFunc(replicas, func(r v1.Resource) bool {
+			return topology.HasDisk(r) && strings.EqualFold(r.NodeName, n.name)
+		}) {
 			out = append(out, n.segments)
 		}
 	}
@@ -78,7 +80,8 @@ func (ns nodeList) candidateGroups(spec volumeSpec) [][]string {
 			add(func(n nodeInfo) bool { return requested.SubsetOf(n.segments) })
 			add(func(n nodeInfo) bool {
 				return slices.ContainsFunc(ns, func(consumer nodeInfo) bool {
-					return requested.SubsetOf(consumer.segments) && spec.class.Access.Allows(consumer.segments, n.segments)
+					return requested.SubsetOf(consumer.segments) &&
+						spec.class.Access.Allows(consumer.segments, n.segments)
 				})
 			})
 		}
@@ -138,14 +141,18 @@ func (s *Server) place(ctx context.Context, spec volumeSpec, ns nodeList) error 
 // placeFirst ensures that one replica is in the requested topology.
 func (s *Server) placeFirst(ctx context.Context, spec volumeSpec, groups [][]string, have []v1.Resource) error {
 	for _, r := range have {
-		if slices.ContainsFunc(groups, func(g []string) bool { return topology.HasDisk(r) && slices.Contains(g, r.NodeName) }) {
+		if slices.ContainsFunc(groups, func(g []string) bool {
+			return topology.HasDisk(r) && slices.Contains(g, r.NodeName)
+		}) {
 			return nil
 		}
 		if spec.class.SupportsRemoteAccess() {
 			continue
 		}
 		if spec.source != nil {
-			return status.Errorf(codes.ResourceExhausted, "volume %s is not replicated and the data of its source is on node %s, which is outside the requested topology", spec.id, r.NodeName)
+			return status.Errorf(codes.ResourceExhausted,
+				"volume %s is not replicated and the data of its source is on node %s, "+
+					"which is outside the requested topology", spec.id, r.NodeName)
 		}
 		// An earlier attempt for another node left this replica. It is empty and was never returned to
 		// Kubernetes. Without replication, a second replica would hold different data.
@@ -171,7 +178,8 @@ func (s *Server) placeFirst(ctx context.Context, spec volumeSpec, groups [][]str
 // placeManually creates replicas on the nodes that the class lists.
 func (s *Server) placeManually(ctx context.Context, spec volumeSpec) error {
 	for i, node := range slices.Concat(spec.class.Nodes, spec.class.Clients) {
-		_, err := s.cfg.Client.Resources.MakeAvailable(ctx, spec.id, node, v1.ResourceMakeAvailable{Diskful: i < len(spec.class.Nodes)})
+		_, err := s.cfg.Client.Resources.MakeAvailable(ctx, spec.id, node,
+			v1.ResourceMakeAvailable{Diskful: i < len(spec.class.Nodes)})
 		if err != nil {
 			return rpcError(err, "cannot place volume %s on node %s", spec.id, node)
 		}

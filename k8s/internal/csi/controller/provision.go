@@ -60,7 +60,9 @@ func (s *Server) checkReplicas(ctx context.Context, spec volumeSpec) error {
 	}
 	for _, r := range replicas {
 		for _, v := range r.Volumes {
-			if v.VolumeNumber == spec.number && slices.ContainsFunc(v.Reports, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsError() }) {
+			if v.VolumeNumber == spec.number && slices.ContainsFunc(v.Reports, func(rc v1.ApiCallRc) bool {
+				return rc.RetCode.IsError()
+			}) {
 				// This code causes the volume to be rolled back, and lets Kubernetes choose another node.
 				return status.Errorf(codes.ResourceExhausted, "volume %s cannot be created on node %s: %s",
 					spec.id, r.NodeName, (&client.APIError{RCs: v.Reports}).Detailed())
@@ -126,7 +128,9 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 		return err
 	}
 	if !slices.Contains(snap.Flags, "SUCCESSFUL") {
-		return status.Errorf(codes.Unavailable, "snapshot %s is not complete yet; Kubernetes retries, and 'linstor snapshot list' shows its state", snap.Name)
+		return status.Errorf(codes.Unavailable,
+			"snapshot %s is not complete yet; Kubernetes retries, and 'linstor snapshot list' shows its state",
+			snap.Name)
 	}
 	if err := checkSourceFits(spec, snap.VolumeDefinitions[0].SizeKiB, "snapshot "+snap.Name); err != nil {
 		return err
@@ -143,7 +147,8 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	if len(replicas) > 0 {
 		return nil
 	}
-	_, err = s.cfg.Client.Snapshots.RestoreVolumeDefinition(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: spec.id})
+	_, err = s.cfg.Client.Snapshots.RestoreVolumeDefinition(ctx, snap.ResourceName, snap.Name,
+		v1.SnapshotRestore{ToResource: spec.id})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
 		return rpcError(err, "cannot restore the definition of snapshot %s", snap.Name)
 	}
@@ -159,7 +164,10 @@ func (s *Server) restoreSnapshot(ctx context.Context, spec volumeSpec, exists bo
 	if err != nil {
 		return err
 	}
-	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{ToResource: spec.id, Nodes: targetNodes[:min(len(targetNodes), spec.replicaCount())]})
+	_, err = s.cfg.Client.Snapshots.RestoreResource(ctx, snap.ResourceName, snap.Name, v1.SnapshotRestore{
+		ToResource: spec.id,
+		Nodes:      targetNodes[:min(len(targetNodes), spec.replicaCount())],
+	})
 	if err != nil {
 		return cmp.Or(layerStackError(err, source), rpcError(err, "cannot restore snapshot %s", snap.Name))
 	}
@@ -194,7 +202,8 @@ func (s *Server) cloneVolume(ctx context.Context, spec volumeSpec, exists bool, 
 		case st.Status == "COMPLETE":
 			return nil
 		case st.Status == "FAILED":
-			return status.Errorf(codes.Internal, "cloning volume %s failed; run 'holdfast error-reports list' for details", source)
+			return status.Errorf(codes.Internal,
+				"cloning volume %s failed; run 'holdfast error-reports list' for details", source)
 		}
 		select {
 		case <-ctx.Done():
@@ -219,7 +228,8 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 	}
 	err = s.defineInGroup(ctx, spec, func(props map[string]string) error {
 		// The properties that describe the owner and the use of the source do not apply to the clone.
-		r.DeleteProps = slices.DeleteFunc([]string{propCompleted, propClaim, propClaimNamespace, propExportNode, propTwoPrimaries}, func(key string) bool { return props[key] != "" })
+		r.DeleteProps = slices.DeleteFunc([]string{propCompleted, propClaim, propClaimNamespace, propExportNode,
+			propTwoPrimaries}, func(key string) bool { return props[key] != "" })
 		r.OverrideProps = props
 		_, err := s.cfg.Client.ResourceDefinitions.Clone(ctx, source, r)
 		return err
@@ -233,7 +243,8 @@ func (s *Server) startClone(ctx context.Context, spec volumeSpec, source string,
 // checkSourceFits rejects a volume that is smaller than its source.
 func checkSourceFits(spec volumeSpec, sourceKiB int64, source string) error {
 	if spec.size.GetRequiredBytes() > 0 && spec.sizeKiB < sourceKiB {
-		return status.Errorf(codes.OutOfRange, "%s has %d KiB, but only %d KiB were requested for the new volume; request at least the size of the source", source, sourceKiB, spec.sizeKiB)
+		return status.Errorf(codes.OutOfRange, "%s has %d KiB, but only %d KiB were requested for the new volume; "+
+			"request at least the size of the source", source, sourceKiB, spec.sizeKiB)
 	}
 	return nil
 }
@@ -247,7 +258,8 @@ func (s *Server) ensureSize(ctx context.Context, spec volumeSpec) (int64, error)
 	if vd.SizeKiB >= spec.sizeKiB {
 		return vd.SizeKiB, nil
 	}
-	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number, v1.VolumeDefinitionModify{SizeKiB: &spec.sizeKiB}); err != nil {
+	if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, spec.id, spec.number,
+		v1.VolumeDefinitionModify{SizeKiB: &spec.sizeKiB}); err != nil {
 		return 0, rpcError(err, "cannot grow volume %s", spec.id)
 	}
 	return spec.sizeKiB, nil
@@ -273,7 +285,8 @@ func (s *Server) findSnapshot(ctx context.Context, id string) (v1.Snapshot, erro
 		return v1.Snapshot{}, err
 	}
 	for _, snap := range all {
-		if snap.Name == h.Name && len(snap.VolumeDefinitions) > 0 && sourceOf(snap) == handle.Join(snap.ResourceName, h.Number) {
+		if snap.Name == h.Name && len(snap.VolumeDefinitions) > 0 &&
+			sourceOf(snap) == handle.Join(snap.ResourceName, h.Number) {
 			return snap, nil
 		}
 	}

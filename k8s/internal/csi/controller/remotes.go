@@ -26,23 +26,33 @@ func (s *Server) ensureRemote(ctx context.Context, c class.Snapshots, secrets ma
 		return rpcError(err, "cannot list the remotes")
 	}
 	c.Remote.AccessKey, c.Remote.SecretKey = secrets["access-key"], secrets["secret-key"]
-	c.Target.Token, c.Target.Fingerprint, c.Target.Passphrase = secrets["token"], secrets["fingerprint"], secrets["passphrase"]
+	c.Target.Token, c.Target.Fingerprint, c.Target.Passphrase = secrets["token"], secrets["fingerprint"],
+		secrets["passphrase"]
 	if ca := secrets["ca.crt"]; ca != "" && c.Remote.CACertificate == nil {
 		c.Remote.CACertificate = &ca
 	}
-	if i := slices.IndexFunc(all.S3Remotes, func(r v1.S3Remote) bool { return strings.EqualFold(r.RemoteName, name) }); i >= 0 {
+	if i := slices.IndexFunc(all.S3Remotes, func(r v1.S3Remote) bool {
+		return strings.EqualFold(r.RemoteName, name)
+	}); i >= 0 {
 		return s.updateCredentials(ctx, all.S3Remotes[i], c.Remote)
 	}
-	if slices.ContainsFunc(all.LinstorRemotes, func(r v1.LinstorRemote) bool { return strings.EqualFold(r.RemoteName, name) }) {
+	if slices.ContainsFunc(all.LinstorRemotes, func(r v1.LinstorRemote) bool {
+		return strings.EqualFold(r.RemoteName, name)
+	}) {
 		return nil
 	}
 	switch {
 	case c.Kind == handle.Linstor && c.Target.URL == "":
-		return status.Errorf(codes.InvalidArgument, "volume snapshot class: remote %s does not exist yet; specify its controller in snap.linstor.csi.linbit.com/linstor-target-url", name)
+		return status.Errorf(codes.InvalidArgument,
+			"volume snapshot class: remote %s does not exist yet; "+
+				"specify its controller in snap.linstor.csi.linbit.com/linstor-target-url", name)
 	case c.Kind == handle.Linstor:
 		_, err = s.cfg.Client.Remotes.CreateLinstor(ctx, c.Target)
 	case c.Remote.AccessKey == "" || c.Remote.SecretKey == "":
-		return status.Errorf(codes.InvalidArgument, "volume snapshot class: remote %s does not exist yet, and there is no secret with the keys access-key and secret-key to create it; specify the secret in csi.storage.k8s.io/snapshotter-secret-name and -namespace", name)
+		return status.Errorf(codes.InvalidArgument,
+			"volume snapshot class: remote %s does not exist yet, and there is no secret with the keys access-key "+
+				"and secret-key to create it; specify the secret in csi.storage.k8s.io/snapshotter-secret-name and "+
+				"-namespace", name)
 	default:
 		_, err = s.cfg.Client.Remotes.CreateS3(ctx, c.Remote)
 	}
@@ -58,7 +68,12 @@ func (s *Server) updateCredentials(ctx context.Context, have, want v1.S3Remote) 
 	if err := checkSameLocation(have, want); err != nil {
 		return err
 	}
-	change := v1.S3Remote{AccessKey: want.AccessKey, SecretKey: want.SecretKey, CACertificate: want.CACertificate, UsePathStyle: want.UsePathStyle}
+	change := v1.S3Remote{
+		AccessKey:     want.AccessKey,
+		SecretKey:     want.SecretKey,
+		CACertificate: want.CACertificate,
+		UsePathStyle:  want.UsePathStyle,
+	}
 	if change == (v1.S3Remote{}) {
 		return nil
 	}
@@ -86,8 +101,9 @@ func checkSameLocation(have, want v1.S3Remote) error {
 		{"s3-signing-region", have.Region, want.Region},
 	} {
 		if p.want != "" && p.want != p.have {
-			return status.Errorf(codes.InvalidArgument, "volume snapshot class: parameter %s is %s, but remote %s has %s; "+
-				"use that value, or choose another remote-name", p.name, p.want, have.RemoteName, p.have)
+			return status.Errorf(codes.InvalidArgument,
+				"volume snapshot class: parameter %s is %s, but remote %s has %s; "+
+					"use that value, or choose another remote-name", p.name, p.want, have.RemoteName, p.have)
 		}
 	}
 	return nil

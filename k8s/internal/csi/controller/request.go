@@ -34,7 +34,8 @@ func (s *Server) fileSystem(caps []*csi.VolumeCapability) (string, error) {
 		}
 	}
 	if block && fs != "" {
-		return "", status.Error(codes.InvalidArgument, "a volume is used either with a file system or as a raw device, not both")
+		return "", status.Error(codes.InvalidArgument,
+			"a volume is used either with a file system or as a raw device, not both")
 	}
 	if err := class.CheckFileSystem(fs); err != nil {
 		return "", status.Error(codes.InvalidArgument, err.Error())
@@ -46,7 +47,8 @@ func (s *Server) fileSystem(caps []*csi.VolumeCapability) (string, error) {
 func (s *Server) checkAccessMode(c *csi.VolumeCapability) error {
 	switch m := c.GetAccessMode().GetMode(); m {
 	case csi.VolumeCapability_AccessMode_SINGLE_NODE_WRITER, csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER,
-		csi.VolumeCapability_AccessMode_SINGLE_NODE_MULTI_WRITER, csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY,
+		csi.VolumeCapability_AccessMode_SINGLE_NODE_MULTI_WRITER,
+		csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY,
 		csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY:
 		return nil
 	case csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER:
@@ -54,14 +56,20 @@ func (s *Server) checkAccessMode(c *csi.VolumeCapability) error {
 			return nil
 		}
 		if c.GetBlock() != nil {
-			return status.Error(codes.InvalidArgument, "access mode ReadWriteMany: concurrent writes from two nodes corrupt data unless the pods coordinate, as they do in the live migration of a virtual machine; allow it with --disable-rwx-block-validation")
+			return status.Error(codes.InvalidArgument,
+				"access mode ReadWriteMany: concurrent writes from two nodes corrupt data unless the pods coordinate, "+
+					"as they do in the live migration of a virtual machine; "+
+					"allow it with --disable-rwx-block-validation")
 		}
 		if s.cfg.NFSNamespace != "" {
 			return nil
 		}
-		return status.Error(codes.InvalidArgument, "access mode ReadWriteMany: a file system can be mounted on only one node at a time, and NFS servers are disabled; use ReadWriteOnce, or enable nfsServer in the LinstorCluster")
+		return status.Error(codes.InvalidArgument,
+			"access mode ReadWriteMany: a file system can be mounted on only one node at a time, "+
+				"and NFS servers are disabled; use ReadWriteOnce, or enable nfsServer in the LinstorCluster")
 	default:
-		return status.Errorf(codes.InvalidArgument, "access mode %s is not supported; use ReadWriteOnce, ReadWriteOncePod or ReadOnlyMany", m)
+		return status.Errorf(codes.InvalidArgument,
+			"access mode %s is not supported; use ReadWriteOnce, ReadWriteOncePod or ReadOnlyMany", m)
 	}
 }
 
@@ -76,7 +84,8 @@ func sizeKiB(r *csi.CapacityRange, fs string) (int64, error) {
 		size++
 	}
 	if limit := r.GetLimitBytes(); limit > 0 && size*1024 > limit {
-		return 0, status.Errorf(codes.OutOfRange, "the volume needs %d bytes, more than its limit of %d", size*1024, limit)
+		return 0, status.Errorf(codes.OutOfRange, "the volume needs %d bytes, more than its limit of %d",
+			size*1024, limit)
 	}
 	return size, nil
 }

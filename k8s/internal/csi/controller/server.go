@@ -63,7 +63,9 @@ type Server struct {
 func New(cfg Config) *Server { return &Server{cfg: cfg} }
 
 // ControllerGetCapabilities returns the capabilities of the controller service.
-func (s *Server) ControllerGetCapabilities(context.Context, *csi.ControllerGetCapabilitiesRequest) (*csi.ControllerGetCapabilitiesResponse, error) {
+func (s *Server) ControllerGetCapabilities(
+	context.Context, *csi.ControllerGetCapabilitiesRequest,
+) (*csi.ControllerGetCapabilitiesResponse, error) {
 	out := &csi.ControllerGetCapabilitiesResponse{}
 	for _, c := range []csi.ControllerServiceCapability_RPC_Type{
 		csi.ControllerServiceCapability_RPC_CREATE_DELETE_VOLUME,
@@ -114,7 +116,8 @@ func rpcError(err error, format string, args ...any) error {
 
 func rpcCode(e *client.APIError) codes.Code {
 	switch {
-	case e.Has(v1.FailNotEnoughNodes), e.Has(v1.FailNotEnoughFreeSpace), e.Has(v1.FailNotFoundStoragePool), e.Has(v1.FailSatelliteDoesNotSupportLayer):
+	case e.Has(v1.FailNotEnoughNodes), e.Has(v1.FailNotEnoughFreeSpace), e.Has(v1.FailNotFoundStoragePool),
+		e.Has(v1.FailSatelliteDoesNotSupportLayer):
 		return codes.ResourceExhausted
 	case e.Has(v1.FailInvalidProp), e.Has(v1.FailInvalidResourceGroupName), e.Has(v1.FailInvalidLayerStack):
 		return codes.InvalidArgument

@@ -24,7 +24,8 @@ const ContextState = "linstor.csi.linbit.com/state-device-path"
 // isShared reports whether several nodes need to write to one file system, which requires an NFS server.
 func isShared(caps ...*csi.VolumeCapability) bool {
 	for _, c := range caps {
-		if c.GetMount() != nil && c.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
+		if c.GetMount() != nil &&
+			c.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER {
 			return true
 		}
 	}
@@ -44,7 +45,11 @@ func (s *Server) addShareContext(spec volumeSpec, volumeContext map[string]strin
 // server. A volume that was created from another shared volume already has it.
 func (s *Server) ensureStateVolume(ctx context.Context, spec volumeSpec) error {
 	_, err := s.cfg.Client.VolumeDefinitions.Create(ctx, spec.id, v1.VolumeDefinitionCreate{
-		VolumeDefinition: &v1.VolumeDefinition{VolumeNumber: new(int32(1)), SizeKiB: spec.class.NFS.StateKiB, Props: map[string]string{propFS: DefaultFS}}})
+		VolumeDefinition: &v1.VolumeDefinition{
+			VolumeNumber: new(int32(1)),
+			SizeKiB:      spec.class.NFS.StateKiB,
+			Props:        map[string]string{propFS: DefaultFS},
+		}})
 	if err != nil && !client.HasCode(err, v1.FailExistsVolumeDefinition) {
 		return rpcError(err, "cannot define the NFS state volume of volume %s", spec.id)
 	}
@@ -53,7 +58,9 @@ func (s *Server) ensureStateVolume(ctx context.Context, spec volumeSpec) error {
 
 // publishToClient publishes a shared volume to a node that mounts it over NFS. It only has to check that the
 // volume and the node exist.
-func (s *Server) publishToClient(ctx context.Context, resource, node string) (*csi.ControllerPublishVolumeResponse, error) {
+func (s *Server) publishToClient(
+	ctx context.Context, resource, node string,
+) (*csi.ControllerPublishVolumeResponse, error) {
 	if _, err := s.getVolume(ctx, resource); err != nil {
 		return nil, err
 	}
@@ -71,10 +78,12 @@ func (s *Server) publishToServer(ctx context.Context, resource, node string, pub
 		return rpcError(err, "cannot get the NFS state device of volume %s on node %s", resource, node)
 	}
 	if v.DevicePath == "" {
-		return status.Errorf(codes.Unavailable, "the NFS state volume of volume %s has no device on node %s yet", resource, node)
+		return status.Errorf(codes.Unavailable, "the NFS state volume of volume %s has no device on node %s yet",
+			resource, node)
 	}
 	publishContext[ContextState] = v.DevicePath
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{OverrideProps: map[string]string{propExportNode: node}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource,
+		v1.ResourceDefinitionModify{OverrideProps: map[string]string{propExportNode: node}})
 	if err != nil {
 		return rpcError(err, "cannot record the node that exports volume %s", resource)
 	}
@@ -98,7 +107,8 @@ func (s *Server) prepareDetach(ctx context.Context, resource, node string, isSer
 	if !isServer {
 		return false, nil
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource, v1.ResourceDefinitionModify{DeleteProps: []string{propExportNode}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, resource,
+		v1.ResourceDefinitionModify{DeleteProps: []string{propExportNode}})
 	if err != nil {
 		return false, rpcError(err, "cannot record that volume %s is no longer exported on node %s", resource, node)
 	}

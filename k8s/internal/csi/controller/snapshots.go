@@ -19,7 +19,9 @@ import (
 )
 
 // CreateSnapshot takes a snapshot of a volume.
-func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotRequest) (*csi.CreateSnapshotResponse, error) {
+func (s *Server) CreateSnapshot(
+	ctx context.Context, r *csi.CreateSnapshotRequest,
+) (*csi.CreateSnapshotResponse, error) {
 	volume := r.GetSourceVolumeId()
 	c, err := class.ParseSnapshots(r.GetParameters())
 	switch {
@@ -28,7 +30,8 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 	case volume == "":
 		return nil, status.Error(codes.InvalidArgument, "source volume ID is missing")
 	case isConsistencyGroup(handle.Resource(volume)):
-		return nil, status.Errorf(codes.FailedPrecondition, "volume %s is in a consistency group; take a VolumeGroupSnapshot of the group", volume)
+		return nil, status.Errorf(codes.FailedPrecondition,
+			"volume %s is in a consistency group; take a VolumeGroupSnapshot of the group", volume)
 	case err != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "volume snapshot class: %v", err)
 	}
@@ -49,7 +52,8 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 		switch {
 		case snap.Name != name:
 		case !strings.EqualFold(snap.ResourceName, volume):
-			return nil, status.Errorf(codes.AlreadyExists, "snapshot %s already exists for volume %s", name, snap.ResourceName)
+			return nil, status.Errorf(codes.AlreadyExists, "snapshot %s already exists for volume %s",
+				name, snap.ResourceName)
 		default:
 			return s.snapshotResponse(snap)
 		}
@@ -71,7 +75,8 @@ func (s *Server) CreateSnapshot(ctx context.Context, r *csi.CreateSnapshotReques
 func (s *Server) logWarnings(snapshot string, reply *client.Reply) {
 	for _, rc := range reply.RCs {
 		if rc.RetCode.IsWarning() {
-			s.cfg.Log.Warn("snapshot created with a warning", "snapshot", snapshot, "warning", rc.Message, "cause", rc.Cause)
+			s.cfg.Log.Warn("snapshot created with a warning", "snapshot", snapshot, "warning", rc.Message,
+				"cause", rc.Cause)
 		}
 	}
 }
@@ -79,14 +84,18 @@ func (s *Server) logWarnings(snapshot string, reply *client.Reply) {
 func (s *Server) snapshotResponse(snap v1.Snapshot) (*csi.CreateSnapshotResponse, error) {
 	out, ok := snapshotToCSI(snap)
 	if !ok {
-		return nil, status.Errorf(codes.Internal, "snapshot %s of volume %s failed (%v); delete it and create a new one", snap.Name, snap.ResourceName, snap.Flags)
+		return nil, status.Errorf(codes.Internal,
+			"snapshot %s of volume %s failed (%v); delete it and create a new one",
+			snap.Name, snap.ResourceName, snap.Flags)
 	}
 	return &csi.CreateSnapshotResponse{Snapshot: out}, nil
 }
 
 // snapshotToCSI converts a snapshot to a CSI snapshot. It returns false if the snapshot failed.
 func snapshotToCSI(snap v1.Snapshot) (*csi.Snapshot, bool) {
-	if len(snap.VolumeDefinitions) == 0 || slices.ContainsFunc(snap.Flags, func(f string) bool { return strings.HasPrefix(f, "FAILED") }) {
+	if len(snap.VolumeDefinitions) == 0 || slices.ContainsFunc(snap.Flags, func(f string) bool {
+		return strings.HasPrefix(f, "FAILED")
+	}) {
 		return nil, false
 	}
 	out := &csi.Snapshot{SourceVolumeId: sourceOf(snap), SizeBytes: snap.VolumeDefinitions[0].SizeKiB * 1024,
@@ -105,12 +114,15 @@ func localID(snap v1.Snapshot) string {
 
 // DeleteSnapshot deletes a snapshot. If it was the last snapshot of a deleted volume, the resource definition
 // is deleted too.
-func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotRequest) (*csi.DeleteSnapshotResponse, error) {
+func (s *Server) DeleteSnapshot(
+	ctx context.Context, r *csi.DeleteSnapshotRequest,
+) (*csi.DeleteSnapshotResponse, error) {
 	if r.GetSnapshotId() == "" {
 		return nil, status.Error(codes.InvalidArgument, "snapshot ID is missing")
 	}
 	h, err := handle.ParseSnapshot(r.GetSnapshotId())
-	if err == nil && (h.Kind == handle.S3 || h.Kind == "") { // a snapshot shipped to another cluster belongs to that cluster
+	// a snapshot shipped to another cluster belongs to that cluster
+	if err == nil && (h.Kind == handle.S3 || h.Kind == "") {
 		if err := s.deleteBackup(ctx, h); err != nil {
 			return nil, err
 		}
@@ -123,14 +135,16 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r *csi.DeleteSnapshotReques
 		return nil, err
 	}
 	if isConsistencyGroup(snap.ResourceName) {
-		return nil, status.Errorf(codes.FailedPrecondition, "snapshot %s belongs to a consistency group; delete its VolumeGroupSnapshot", snap.Name)
+		return nil, status.Errorf(codes.FailedPrecondition,
+			"snapshot %s belongs to a consistency group; delete its VolumeGroupSnapshot", snap.Name)
 	}
 	release, err := s.busy.Acquire(snap.ResourceName)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil && !client.IsNotFound(err) {
+	if _, err := s.cfg.Client.Snapshots.Delete(ctx, snap.ResourceName, snap.Name); err != nil &&
+		!client.IsNotFound(err) {
 		return nil, rpcError(err, "cannot delete snapshot %s", snap.Name)
 	}
 	if err := s.cleanUpDefinition(ctx, snap.ResourceName); err != nil {

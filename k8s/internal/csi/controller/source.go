@@ -55,8 +55,9 @@ func containsFold(names []string, name string) bool {
 // wrongPoolError returns the error for a source in a pool that the class does not allow. A restored or cloned
 // volume shares its blocks with the source, so it must be in the same pool.
 func (spec volumeSpec) wrongPoolError(source, pool string) error {
-	return status.Errorf(codes.InvalidArgument, "storage class: parameter storagePool is %q, but %s is in storage pool %s "+
-		"and cannot be copied to another pool; use a class with storagePool %s",
+	return status.Errorf(codes.InvalidArgument,
+		"storage class: parameter storagePool is %q, but %s is in storage pool %s "+
+			"and cannot be copied to another pool; use a class with storagePool %s",
 		strings.Join(spec.class.Filter.StoragePoolList, " "), source, pool, pool)
 }
 
@@ -66,7 +67,9 @@ func layerStackError(err error, source string) error {
 	if !client.HasCode(err, v1.FailInvalidLayerStack) {
 		return nil
 	}
-	return status.Errorf(codes.InvalidArgument, "storage class: parameters encryption and layerList do not match %s: only DRBD can be added or removed; use a class with the same encryption and caches as the source (%v)", source, err)
+	return status.Errorf(codes.InvalidArgument,
+		"storage class: parameters encryption and layerList do not match %s: only DRBD can be added or removed; "+
+			"use a class with the same encryption and caches as the source (%v)", source, err)
 }
 
 // checkFileSystem rejects a source whose file system differs from the claim's. An empty type means unknown or
@@ -75,8 +78,9 @@ func (spec volumeSpec) checkFileSystem(source, have string) error {
 	if have == "" || spec.fs == "" || have == spec.fs {
 		return nil
 	}
-	return status.Errorf(codes.InvalidArgument, "storage class: parameter csi.storage.k8s.io/fstype is %s, but %s has the "+
-		"file system %s; use a class with fstype %s", spec.fs, source, have, have)
+	return status.Errorf(codes.InvalidArgument,
+		"storage class: parameter csi.storage.k8s.io/fstype is %s, but %s has the "+
+			"file system %s; use a class with fstype %s", spec.fs, source, have, have)
 }
 
 // sourceNodes selects the nodes that create their replica from the source. pools holds the storage pools that
@@ -101,12 +105,14 @@ func (spec volumeSpec) sourceNodes(ns nodeList, source string, pools map[string]
 		return nil, poolErr
 	}
 	if len(usable) == 0 && len(spec.class.Nodes) > 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "storage class: parameter nodeList is %q, but %s is on none of these nodes; "+
-			"use a class that includes one of its nodes", strings.Join(spec.class.Nodes, " "), source)
+		return nil, status.Errorf(codes.InvalidArgument,
+			"storage class: parameter nodeList is %q, but %s is on none of these nodes; "+
+				"use a class that includes one of its nodes", strings.Join(spec.class.Nodes, " "), source)
 	}
 	preferred := ns.byPreference(spec, usable)
 	if len(preferred) == 0 {
-		return nil, status.Errorf(codes.ResourceExhausted, "%s is on node %s, which is offline or outside the requested topology",
+		return nil, status.Errorf(codes.ResourceExhausted,
+			"%s is on node %s, which is offline or outside the requested topology",
 			source, strings.Join(usable, " and "))
 	}
 	if !spec.isReplicated() {
@@ -160,12 +166,17 @@ func (s *Server) verifyAgainstClass(ctx context.Context, spec volumeSpec) error 
 		return err
 	}
 	if len(disks) > 1 && !spec.isReplicated() {
-		return status.Errorf(codes.InvalidArgument, "volume %s has %d diskful replicas but is not replicated; it will be recreated", spec.id, len(disks))
+		return status.Errorf(codes.InvalidArgument,
+			"volume %s has %d diskful replicas but is not replicated; it will be recreated", spec.id, len(disks))
 	}
-	want := slices.DeleteFunc(slices.Clone(spec.class.Layers), func(l v1.LayerType) bool { return l == v1.LayerTypeStorage })
+	want := slices.DeleteFunc(slices.Clone(spec.class.Layers), func(l v1.LayerType) bool {
+		return l == v1.LayerTypeStorage
+	})
 	for _, r := range disks {
 		if have := upperLayers(r.LayerObject); !slices.Equal(have, want) {
-			return status.Errorf(codes.InvalidArgument, "storage class: parameters encryption and layerList request the layers %v above the storage, but the source has %v; use a class with the layers of the source", want, have)
+			return status.Errorf(codes.InvalidArgument,
+				"storage class: parameters encryption and layerList request the layers %v above the storage, "+
+					"but the source has %v; use a class with the layers of the source", want, have)
 		}
 		for _, v := range r.Volumes {
 			if !spec.allowsPool(v.StoragePoolName) {

@@ -52,7 +52,8 @@ func paginate[T any](list []T, token string, limit int32) ([]T, string, error) {
 	if token != "" {
 		n, err := strconv.Atoi(token)
 		if err != nil || n < 0 || n > len(list) {
-			return nil, "", status.Errorf(codes.Aborted, "invalid starting token %q; restart the listing without a token", token)
+			return nil, "", status.Errorf(codes.Aborted,
+				"invalid starting token %q; restart the listing without a token", token)
 		}
 		start = n
 	}
@@ -67,12 +68,17 @@ func paginate[T any](list []T, token string, limit int32) ([]T, string, error) {
 }
 
 // ControllerGetVolume returns the state of a volume.
-func (s *Server) ControllerGetVolume(ctx context.Context, r *csi.ControllerGetVolumeRequest) (*csi.ControllerGetVolumeResponse, error) {
+func (s *Server) ControllerGetVolume(
+	ctx context.Context, r *csi.ControllerGetVolumeRequest,
+) (*csi.ControllerGetVolumeResponse, error) {
 	rd, err := s.getVolume(ctx, r.GetVolumeId())
 	if err != nil {
 		return nil, err
 	}
-	return &csi.ControllerGetVolumeResponse{Volume: volumeToCSI(rd.Name, rd.VolumeDefinitions[0]), Status: &csi.ControllerGetVolumeResponse_VolumeStatus{}}, nil
+	return &csi.ControllerGetVolumeResponse{
+		Volume: volumeToCSI(rd.Name, rd.VolumeDefinitions[0]),
+		Status: &csi.ControllerGetVolumeResponse_VolumeStatus{},
+	}, nil
 }
 
 // getVolume returns the resource definition of a handle, with only the volume definition that the handle
@@ -80,7 +86,9 @@ func (s *Server) ControllerGetVolume(ctx context.Context, r *csi.ControllerGetVo
 func (s *Server) getVolume(ctx context.Context, id string) (v1.ResourceDefinition, error) {
 	resource, number := handle.Split(id)
 	rd, err := s.getDefinitionWithVolumes(ctx, resource)
-	rd.VolumeDefinitions = slices.DeleteFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool { return numberOf(vd) != number })
+	rd.VolumeDefinitions = slices.DeleteFunc(rd.VolumeDefinitions, func(vd v1.VolumeDefinition) bool {
+		return numberOf(vd) != number
+	})
 	if err == nil && len(rd.VolumeDefinitions) == 0 {
 		return rd, status.Errorf(codes.NotFound, "volume %s was deleted", id)
 	}
@@ -103,7 +111,9 @@ func (s *Server) getDefinitionWithVolumes(ctx context.Context, id string) (v1.Re
 }
 
 // ValidateVolumeCapabilities reports whether a volume supports the given capabilities.
-func (s *Server) ValidateVolumeCapabilities(ctx context.Context, r *csi.ValidateVolumeCapabilitiesRequest) (*csi.ValidateVolumeCapabilitiesResponse, error) {
+func (s *Server) ValidateVolumeCapabilities(
+	ctx context.Context, r *csi.ValidateVolumeCapabilitiesRequest,
+) (*csi.ValidateVolumeCapabilitiesResponse, error) {
 	if r.GetVolumeId() != "" && len(r.GetVolumeCapabilities()) == 0 {
 		return nil, status.Error(codes.InvalidArgument, "volume capabilities are missing")
 	}
@@ -119,11 +129,16 @@ func (s *Server) ValidateVolumeCapabilities(ctx context.Context, r *csi.Validate
 		return &csi.ValidateVolumeCapabilitiesResponse{Message: status.Convert(err).Message()}, nil
 	}
 	return &csi.ValidateVolumeCapabilitiesResponse{Confirmed: &csi.ValidateVolumeCapabilitiesResponse_Confirmed{
-		VolumeContext: r.GetVolumeContext(), VolumeCapabilities: r.GetVolumeCapabilities(), Parameters: r.GetParameters()}}, nil
+		VolumeContext:      r.GetVolumeContext(),
+		VolumeCapabilities: r.GetVolumeCapabilities(),
+		Parameters:         r.GetParameters(),
+	}}, nil
 }
 
 // ControllerExpandVolume grows a volume. The node service grows its file system afterwards.
-func (s *Server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerExpandVolumeRequest) (*csi.ControllerExpandVolumeResponse, error) {
+func (s *Server) ControllerExpandVolume(
+	ctx context.Context, r *csi.ControllerExpandVolumeRequest,
+) (*csi.ControllerExpandVolumeResponse, error) {
 	if r.GetVolumeId() != "" && r.GetCapacityRange() == nil {
 		return nil, status.Error(codes.InvalidArgument, "capacity range is missing")
 	}
@@ -142,10 +157,14 @@ func (s *Server) ControllerExpandVolume(ctx context.Context, r *csi.ControllerEx
 		return nil, err
 	}
 	if size > vd.SizeKiB {
-		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, rd.Name, numberOf(vd), v1.VolumeDefinitionModify{SizeKiB: &size}); err != nil {
+		if _, err := s.cfg.Client.VolumeDefinitions.Modify(ctx, rd.Name, numberOf(vd),
+			v1.VolumeDefinitionModify{SizeKiB: &size}); err != nil {
 			return nil, rpcError(err, "cannot grow volume %s", rd.Name)
 		}
 	}
-	return &csi.ControllerExpandVolumeResponse{CapacityBytes: max(size, vd.SizeKiB) * 1024,
-		NodeExpansionRequired: r.GetVolumeCapability().GetBlock() == nil && vd.Props[propFS] != "" && !isShared(r.GetVolumeCapability())}, nil
+	return &csi.ControllerExpandVolumeResponse{
+		CapacityBytes: max(size, vd.SizeKiB) * 1024,
+		NodeExpansionRequired: r.GetVolumeCapability().GetBlock() == nil && vd.Props[propFS] != "" &&
+			!isShared(r.GetVolumeCapability()),
+	}, nil
 }

@@ -26,9 +26,12 @@ func (s *Server) allowTwoPrimaries(ctx context.Context, id, node string) error {
 		return err
 	}
 	if len(users) > 1 && !slices.Contains(users, node) {
-		return status.Errorf(codes.FailedPrecondition, "volume %s is in use on the nodes %s, and DRBD does not allow a third writer", id, strings.Join(users, " and "))
+		return status.Errorf(codes.FailedPrecondition,
+			"volume %s is in use on the nodes %s, and DRBD does not allow a third writer",
+			id, strings.Join(users, " and "))
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, handle.Resource(id), v1.ResourceDefinitionModify{OverrideProps: map[string]string{propTwoPrimaries: "yes"}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, handle.Resource(id),
+		v1.ResourceDefinitionModify{OverrideProps: map[string]string{propTwoPrimaries: "yes"}})
 	if err != nil {
 		return rpcError(err, "cannot allow two primaries for volume %s", id)
 	}
@@ -49,7 +52,9 @@ func (s *Server) checkSingleConsumer(ctx context.Context, id string) error {
 		return status.Errorf(codes.Unavailable, "cannot determine which pods use volume %s: %v", id, err)
 	}
 	if len(users) > 1 {
-		return status.Errorf(codes.FailedPrecondition, "raw volume %s is used by %s, whose concurrent writes would corrupt its data; only the pods of one virtual machine may share it, so use volumeMode Filesystem", id, strings.Join(users, " and "))
+		return status.Errorf(codes.FailedPrecondition,
+			"raw volume %s is used by %s, whose concurrent writes would corrupt its data; only the pods of one "+
+				"virtual machine may share it, so use volumeMode Filesystem", id, strings.Join(users, " and "))
 	}
 	return nil
 }
@@ -72,7 +77,7 @@ func (s *Server) nodesInUse(ctx context.Context, resource string) ([]string, err
 // disallowTwoPrimaries removes allow-two-primaries once at most one node uses the volume.
 func (s *Server) disallowTwoPrimaries(ctx context.Context, id string) error {
 	rd, err := s.cfg.Client.ResourceDefinitions.Get(ctx, id)
-	if client.IsNotFound(err) || err == nil && rd.Props[propTwoPrimaries] == "" {
+	if client.IsNotFound(err) || (err == nil && rd.Props[propTwoPrimaries] == "") {
 		return nil
 	}
 	if err != nil {
@@ -81,7 +86,8 @@ func (s *Server) disallowTwoPrimaries(ctx context.Context, id string) error {
 	if users, err := s.nodesInUse(ctx, id); err != nil || len(users) > 1 {
 		return err
 	}
-	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id, v1.ResourceDefinitionModify{DeleteProps: []string{propTwoPrimaries}})
+	_, err = s.cfg.Client.ResourceDefinitions.Modify(ctx, id,
+		v1.ResourceDefinitionModify{DeleteProps: []string{propTwoPrimaries}})
 	if err != nil {
 		return rpcError(err, "cannot disallow two primaries for volume %s", id)
 	}

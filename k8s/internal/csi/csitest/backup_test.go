@@ -26,8 +26,12 @@ func TestBackup(t *testing.T) {
 	}
 	c.create(newRequest("pvc-1", "n2", map[string]string{"autoPlace": "2"}))
 	req := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{
-		"snap.linstor.csi.linbit.com/type": "S3", "snap.linstor.csi.linbit.com/remote-name": "far", "snap.linstor.csi.linbit.com/s3-bucket": "b",
-		"snap.linstor.csi.linbit.com/s3-endpoint": "http://s3", "snap.linstor.csi.linbit.com/s3-signing-region": "r"}}
+		"snap.linstor.csi.linbit.com/type":              "S3",
+		"snap.linstor.csi.linbit.com/remote-name":       "far",
+		"snap.linstor.csi.linbit.com/s3-bucket":         "b",
+		"snap.linstor.csi.linbit.com/s3-endpoint":       "http://s3",
+		"snap.linstor.csi.linbit.com/s3-signing-region": "r",
+	}}
 	_, err := c.CreateSnapshot(t.Context(), req)
 	c.expectError(err, codes.InvalidArgument, "no secret with the keys access-key and secret-key")
 	req.Secrets = map[string]string{"access-key": "a", "secret-key": "s"}
@@ -52,7 +56,11 @@ func TestBackup(t *testing.T) {
 	}
 
 	restored := newRequest("pvc-2", "n3", map[string]string{"autoPlace": "2", "storagePool": "pool"})
-	restored.VolumeContentSource = &csi.VolumeContentSource{Type: &csi.VolumeContentSource_Snapshot{Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: "snapshot-1"}}}
+	restored.VolumeContentSource = &csi.VolumeContentSource{
+		Type: &csi.VolumeContentSource_Snapshot{
+			Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: "snapshot-1"},
+		},
+	}
 	for {
 		_, err = c.CreateVolume(t.Context(), restored)
 		if status.Code(err) != codes.Unavailable {
@@ -63,7 +71,8 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if _, err := c.DeleteSnapshot(t.Context(), &csi.DeleteSnapshotRequest{SnapshotId: "S3://far/pvc-1/snapshot-1"}); err != nil {
+		if _, err := c.DeleteSnapshot(t.Context(),
+			&csi.DeleteSnapshotRequest{SnapshotId: "S3://far/pvc-1/snapshot-1"}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -88,8 +97,15 @@ func TestSnapshotToCluster(t *testing.T) {
 	target.Register("f1")
 	c.sim.Others = map[string]*cluster.Cluster{"far.example.com": target}
 	c.create(newRequest("pvc-1", "n1", nil))
-	req := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{"snap.linstor.csi.linbit.com/type": "Linstor",
-		"snap.linstor.csi.linbit.com/remote-name": "far", "snap.linstor.csi.linbit.com/linstor-target-url": "far.example.com"}}
+	req := &csi.CreateSnapshotRequest{
+		Name:           "snapshot-1",
+		SourceVolumeId: "pvc-1",
+		Parameters: map[string]string{
+			"snap.linstor.csi.linbit.com/type":               "Linstor",
+			"snap.linstor.csi.linbit.com/remote-name":        "far",
+			"snap.linstor.csi.linbit.com/linstor-target-url": "far.example.com",
+		},
+	}
 	const id = "Linstor://far/pvc-1/snapshot-1"
 	kubetest.Eventually(t, id+" true", func() string {
 		snap := must(c.CreateSnapshot(t.Context(), req)).GetSnapshot()
@@ -99,7 +115,8 @@ func TestSnapshotToCluster(t *testing.T) {
 	restored.VolumeContentSource = snapshotSource(id)
 	c.create(restored)
 	must(c.DeleteSnapshot(t.Context(), &csi.DeleteSnapshotRequest{SnapshotId: id}))
-	if got := cluster.Get[[]v1.Snapshot](target, "/v1/view/snapshots"); len(got) != 1 || got[0].ResourceName != "backup-pvc-1" {
+	if got := cluster.Get[[]v1.Snapshot](target, "/v1/view/snapshots"); len(got) != 1 ||
+		got[0].ResourceName != "backup-pvc-1" {
 		t.Errorf("the target cluster has %+v", got)
 	}
 }
@@ -113,15 +130,25 @@ func TestRemoteFollowsItsSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.create(newRequest("pvc-1", "n2", nil))
-	req := &csi.CreateSnapshotRequest{Name: "snapshot-1", SourceVolumeId: "pvc-1", Parameters: map[string]string{prefix + "type": "S3",
-		prefix + "remote-name": "far", prefix + "s3-bucket": "b", prefix + "s3-endpoint": "https://s3", prefix + "s3-signing-region": "r"}}
+	req := &csi.CreateSnapshotRequest{
+		Name:           "snapshot-1",
+		SourceVolumeId: "pvc-1",
+		Parameters: map[string]string{
+			prefix + "type":              "S3",
+			prefix + "remote-name":       "far",
+			prefix + "s3-bucket":         "b",
+			prefix + "s3-endpoint":       "https://s3",
+			prefix + "s3-signing-region": "r",
+		},
+	}
 	for _, key := range []string{"first", "rotated"} {
 		req.Secrets = map[string]string{"access-key": key, "secret-key": key, "ca.crt": "CA " + key}
 		if _, err := c.CreateSnapshot(t.Context(), req); err != nil {
 			t.Fatal(err)
 		}
 		stored, _ := c.sim.World().Remotes.Get("far")
-		if opened, err := remote.Open(c.sim.World(), stored); err != nil || opened.SecretKey != key || opened.CA != "CA "+key {
+		if opened, err := remote.Open(c.sim.World(), stored); err != nil || opened.SecretKey != key ||
+			opened.CA != "CA "+key {
 			t.Errorf("the remote does not have the key %s (%v)", key, err)
 		}
 	}

@@ -36,37 +36,54 @@ func fakeKubernetes(t *testing.T, objects map[string]string) *kubeapi.Client {
 }
 
 func snapshotSource(id string) *csi.VolumeContentSource {
-	return &csi.VolumeContentSource{Type: &csi.VolumeContentSource_Snapshot{Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: id}}}
+	return &csi.VolumeContentSource{
+		Type: &csi.VolumeContentSource_Snapshot{Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: id}},
+	}
 }
 
 // TestConsistencyGroup checks that claims with the same label become volumes of one resource. Each member can
 // be attached, grown and deleted without affecting the other, and both are snapshotted and restored together.
 func TestConsistencyGroup(t *testing.T) {
 	const label = "metadata: {labels: {linstor.csi.linbit.com/consistency-group: %s}}"
-	c, ctx := newFixture(t, fakeKubernetes(t, map[string]string{"old": fmt.Sprintf(label, "a"), "new": fmt.Sprintf(label, "b")})), t.Context()
+	c, ctx := newFixture(t, fakeKubernetes(t, map[string]string{
+		"old": fmt.Sprintf(label, "a"),
+		"new": fmt.Sprintf(label, "b"),
+	})), t.Context()
 	member := func(name, claim string) *csi.CreateVolumeRequest {
-		return newRequest(name, "n1", map[string]string{"csi.storage.k8s.io/pvc/name": claim, "csi.storage.k8s.io/pvc/namespace": "shop"})
+		return newRequest(name, "n1", map[string]string{
+			"csi.storage.k8s.io/pvc/name":      claim,
+			"csi.storage.k8s.io/pvc/namespace": "shop",
+		})
 	}
 	ids := []string{c.create(member("pvc-1", "old")).GetVolumeId(), c.create(member("pvc-2", "old")).GetVolumeId()}
 	group := handle.ConsistencyGroup("shop", "a")
-	if again := c.create(member("pvc-1", "old")).GetVolumeId(); again != ids[0] || ids[0] == ids[1] || handle.Resource(ids[1]) != group {
+	if again := c.create(member("pvc-1", "old")).GetVolumeId(); again != ids[0] || ids[0] == ids[1] ||
+		handle.Resource(ids[1]) != group {
 		t.Fatalf("members are %v; repeating the first request returned %s", ids, again)
 	}
 	devices := map[string]bool{}
 	for _, id := range ids {
-		devices[must(c.ControllerPublishVolume(ctx, &csi.ControllerPublishVolumeRequest{VolumeId: id, NodeId: "n2", VolumeCapability: mountCapability()})).GetPublishContext()[controller.ContextDevice]] = true
+		devices[must(c.ControllerPublishVolume(ctx, &csi.ControllerPublishVolumeRequest{
+			VolumeId:         id,
+			NodeId:           "n2",
+			VolumeCapability: mountCapability(),
+		})).GetPublishContext()[controller.ContextDevice]] = true
 	}
 	for i, want := range []string{"n1 n2*", "n1"} {
 		must(c.ControllerUnpublishVolume(ctx, &csi.ControllerUnpublishVolumeRequest{VolumeId: ids[i], NodeId: "n2"}))
 		if got := c.replicas(group); got != want || len(devices) != 2 {
-			t.Errorf("with %d members detached the replicas are %s, want %s; the devices were %v", i+1, got, want, devices)
+			t.Errorf("with %d members detached the replicas are %s, want %s; the devices were %v",
+				i+1, got, want, devices)
 		}
 	}
 
 	_, err := c.CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: "single", SourceVolumeId: ids[0]})
 	c.expectError(err, codes.FailedPrecondition, "VolumeGroupSnapshot")
 	groups := csi.NewGroupControllerClient(c.conn)
-	for i, snap := range must(groups.CreateVolumeGroupSnapshot(ctx, &csi.CreateVolumeGroupSnapshotRequest{Name: "both", SourceVolumeIds: ids})).GetGroupSnapshot().GetSnapshots() {
+	for i, snap := range must(groups.CreateVolumeGroupSnapshot(ctx, &csi.CreateVolumeGroupSnapshotRequest{
+		Name:            "both",
+		SourceVolumeIds: ids,
+	})).GetGroupSnapshot().GetSnapshots() {
 		restored := member(fmt.Sprint("restored-", i), "new")
 		restored.VolumeContentSource = snapshotSource(snap.GetSnapshotId())
 		ids = append(ids, c.create(restored).GetVolumeId())
@@ -76,7 +93,10 @@ func TestConsistencyGroup(t *testing.T) {
 	}
 	must(groups.DeleteVolumeGroupSnapshot(ctx, &csi.DeleteVolumeGroupSnapshotRequest{GroupSnapshotId: "both"}))
 
-	must(c.ControllerExpandVolume(ctx, &csi.ControllerExpandVolumeRequest{VolumeId: ids[1], CapacityRange: &csi.CapacityRange{RequiredBytes: 2 << 30}}))
+	must(c.ControllerExpandVolume(ctx, &csi.ControllerExpandVolumeRequest{
+		VolumeId:      ids[1],
+		CapacityRange: &csi.CapacityRange{RequiredBytes: 2 << 30},
+	}))
 	for i, wantGiB := range []int64{4, 2, 1, 0} {
 		for range 2 {
 			must(c.DeleteVolume(ctx, &csi.DeleteVolumeRequest{VolumeId: ids[i]}))
@@ -105,7 +125,11 @@ func TestSharedRawVolume(t *testing.T) {
 	attach := func(name string) error {
 		r := newRequest(name, "n1", nil)
 		r.VolumeCapabilities[0] = blockCapability(csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER)
-		_, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{VolumeId: c.create(r).GetVolumeId(), NodeId: "n2", VolumeCapability: r.VolumeCapabilities[0]})
+		_, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{
+			VolumeId:         c.create(r).GetVolumeId(),
+			NodeId:           "n2",
+			VolumeCapability: r.VolumeCapabilities[0],
+		})
 		return err
 	}
 	if err := attach("vm"); err != nil {
@@ -132,7 +156,12 @@ func TestUsePvcName(t *testing.T) {
 		{"pvc-4", "shop-db", "data", codes.AlreadyExists, "not created for this claim"},
 		{"pvc-5", "shop", "db-data", codes.FailedPrecondition, "will be deleted with persistent volume pvc-1"},
 	} {
-		r := newRequest(tt.requested, "n1", map[string]string{"usePvcName": "true", "layerList": "storage", "csi.storage.k8s.io/pvc/name": tt.claim, "csi.storage.k8s.io/pvc/namespace": tt.namespace})
+		r := newRequest(tt.requested, "n1", map[string]string{
+			"usePvcName":                       "true",
+			"layerList":                        "storage",
+			"csi.storage.k8s.io/pvc/name":      tt.claim,
+			"csi.storage.k8s.io/pvc/namespace": tt.namespace,
+		})
 		if tt.want == codes.OK {
 			c.create(r)
 			continue
@@ -143,5 +172,8 @@ func TestUsePvcName(t *testing.T) {
 }
 
 func blockCapability(mode csi.VolumeCapability_AccessMode_Mode) *csi.VolumeCapability {
-	return &csi.VolumeCapability{AccessType: &csi.VolumeCapability_Block{Block: &csi.VolumeCapability_BlockVolume{}}, AccessMode: &csi.VolumeCapability_AccessMode{Mode: mode}}
+	return &csi.VolumeCapability{
+		AccessType: &csi.VolumeCapability_Block{Block: &csi.VolumeCapability_BlockVolume{}},
+		AccessMode: &csi.VolumeCapability_AccessMode{Mode: mode},
+	}
 }

@@ -16,20 +16,32 @@ func TestChangedBlocks(t *testing.T) {
 	c.create(newRequest("pvc-1", "n1", nil))
 	c.create(newRequest("pvc-2", "n1", nil))
 	snapshot := func(name, volume string) string {
-		return must(c.CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: name, SourceVolumeId: volume})).GetSnapshot().GetSnapshotId()
+		return must(c.CreateSnapshot(ctx, &csi.CreateSnapshotRequest{Name: name, SourceVolumeId: volume})).
+			GetSnapshot().GetSnapshotId()
 	}
 	first, metadata := snapshot("first", "pvc-1"), csi.NewSnapshotMetadataClient(c.conn)
 	all := must(must(metadata.GetMetadataAllocated(ctx, &csi.GetMetadataAllocatedRequest{SnapshotId: first})).Recv())
-	if b := all.GetBlockMetadata(); len(b) != 1 || b[0].GetSizeBytes() > 1<<20 || all.GetVolumeCapacityBytes()>>20 != 1024 {
+	if b := all.GetBlockMetadata(); len(b) != 1 || b[0].GetSizeBytes() > 1<<20 ||
+		all.GetVolumeCapacityBytes()>>20 != 1024 {
 		t.Errorf("allocated blocks: %v", all)
 	}
-	delta := must(must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{BaseSnapshotId: first, TargetSnapshotId: snapshot("second", "pvc-1"), StartingOffset: 1 << 20})).Recv())
+	delta := must(must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{
+		BaseSnapshotId:   first,
+		TargetSnapshotId: snapshot("second", "pvc-1"),
+		StartingOffset:   1 << 20,
+	})).Recv())
 	if len(delta.GetBlockMetadata()) > 0 {
 		t.Errorf("changes reported beyond the end of the data: %v", delta)
 	}
-	_, foreignErr := must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{BaseSnapshotId: first, TargetSnapshotId: snapshot("other", "pvc-2")})).Recv()
+	_, foreignErr := must(metadata.GetMetadataDelta(ctx, &csi.GetMetadataDeltaRequest{
+		BaseSnapshotId:   first,
+		TargetSnapshotId: snapshot("other", "pvc-2"),
+	})).Recv()
 	c.expectError(foreignErr, codes.InvalidArgument, "different volumes")
-	_, err := must(metadata.GetMetadataAllocated(ctx, &csi.GetMetadataAllocatedRequest{SnapshotId: first, StartingOffset: 2 << 30})).Recv()
+	_, err := must(metadata.GetMetadataAllocated(ctx, &csi.GetMetadataAllocatedRequest{
+		SnapshotId:     first,
+		StartingOffset: 2 << 30,
+	})).Recv()
 	c.expectError(err, codes.OutOfRange, "starting_offset")
 }
 
@@ -42,13 +54,16 @@ func TestHealth(t *testing.T) {
 		t.Helper()
 		kubetest.Eventually(t, want, func() string {
 			got := "volume"
-			for _, e := range must(c.ControllerGetVolumeHealth(ctx, &csi.ControllerGetVolumeHealthRequest{VolumeId: "pvc-1"})).GetVolumeHealth().GetHealthStatuses() {
+			for _, e := range must(c.ControllerGetVolumeHealth(ctx,
+				&csi.ControllerGetVolumeHealthRequest{VolumeId: "pvc-1"})).GetVolumeHealth().GetHealthStatuses() {
 				got += " " + e.GetStatus().String()
 			}
-			for _, e := range must(n1.NodeGetVolumeHealth(ctx, &csi.NodeGetVolumeHealthRequest{VolumeId: "pvc-1"})).GetVolumeHealth().GetHealthStatuses() {
+			for _, e := range must(n1.NodeGetVolumeHealth(ctx, &csi.NodeGetVolumeHealthRequest{VolumeId: "pvc-1"})).
+				GetVolumeHealth().GetHealthStatuses() {
 				got += ", on n1 " + e.GetStatus().String()
 			}
-			for _, e := range must(n1.NodeGetStorageHealth(ctx, &csi.NodeGetStorageHealthRequest{})).GetBackendHealth() {
+			for _, e := range must(n1.NodeGetStorageHealth(ctx, &csi.NodeGetStorageHealthRequest{})).
+				GetBackendHealth() {
 				got += ", " + e.GetReason()
 			}
 			return got + "."
@@ -67,7 +82,10 @@ func TestOverProvision(t *testing.T) {
 	c := newFixture(t)
 	params := map[string]string{"overProvision": "0.5", "allowRemoteVolumeAccess": "false"}
 	c.create(newRequest("pvc-1", "n1", params))
-	if got := must(c.GetCapacity(t.Context(), &csi.GetCapacityRequest{Parameters: params, AccessibleTopology: nodeTopology("n1")})); got.GetAvailableCapacity() != 99<<30 {
+	if got := must(c.GetCapacity(t.Context(), &csi.GetCapacityRequest{
+		Parameters:         params,
+		AccessibleTopology: nodeTopology("n1"),
+	})); got.GetAvailableCapacity() != 99<<30 {
 		t.Errorf("the capacity is %v, want 99 GiB", got)
 	}
 }

@@ -62,7 +62,15 @@ func startDriver(t *testing.T, c *client.Client, kube ...*kubeapi.Client) string
 	if testing.Verbose() {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
-	ctl := controller.New(controller.Config{Client: c, Kube: cmp.Or(kube...), ConsistencyGroups: len(kube) > 0, Class: class.Config{Namespace: "Aux/topology"}, NFSNamespace: "storage", Version: "test", Log: log})
+	ctl := controller.New(controller.Config{
+		Client:            c,
+		Kube:              cmp.Or(kube...),
+		ConsistencyGroups: len(kube) > 0,
+		Class:             class.Config{Namespace: "Aux/topology"},
+		NFSNamespace:      "storage",
+		Version:           "test",
+		Log:               log,
+	})
 	nodeServer := node.New(node.Config{Client: c, Mounter: &fakeMounter{}, Node: "n1", Namespace: "Aux/topology"})
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -89,7 +97,8 @@ func TestSanity(t *testing.T) {
 	_, c := startCluster(t)
 	cfg := sanity.NewTestConfig()
 	dir := t.TempDir()
-	cfg.TargetPath, cfg.StagingPath, cfg.Address = filepath.Join(dir, "mount"), filepath.Join(dir, "stage"), startDriver(t, c)
+	cfg.TargetPath, cfg.StagingPath, cfg.Address = filepath.Join(dir, "mount"), filepath.Join(dir, "stage"),
+		startDriver(t, c)
 	cfg.TestVolumeSize, cfg.TestVolumeExpandSize = gib<<10, 2*gib<<10
 	cfg.TestVolumeParameters = map[string]string{"storagePool": "pool", "layerList": "storage"}
 	cfg.TestVolumeMutableParameters = map[string]string{"property.linstor.csi.linbit.com/Aux/tier": "gold"}

@@ -14,12 +14,19 @@ import (
 // keeps the volume until it is stopped.
 func TestSharedVolume(t *testing.T) {
 	c := newFixture(t)
-	r := newRequest("pvc-1", "n3", map[string]string{"autoPlace": "2", "nfsSquash": "root_squash", "allowRemoteVolumeAccess": "false", "DrbdOptions/auto-add-quorum-tiebreaker": "false"})
+	r := newRequest("pvc-1", "n3", map[string]string{
+		"autoPlace":                              "2",
+		"nfsSquash":                              "root_squash",
+		"allowRemoteVolumeAccess":                "false",
+		"DrbdOptions/auto-add-quorum-tiebreaker": "false",
+	})
 	rwx := mountCapability()
 	rwx.AccessMode.Mode = csi.VolumeCapability_AccessMode_MULTI_NODE_MULTI_WRITER
 	r.VolumeCapabilities = []*csi.VolumeCapability{rwx}
 	v := c.create(r)
-	if len(v.GetAccessibleTopology()) > 0 || v.GetVolumeContext()[share.Export] != "nfs://nfs-pvc-1.storage.svc:12049/pvc-1" || v.GetVolumeContext()[share.Squash] != "root_squash" {
+	if len(v.GetAccessibleTopology()) > 0 ||
+		v.GetVolumeContext()[share.Export] != "nfs://nfs-pvc-1.storage.svc:12049/pvc-1" ||
+		v.GetVolumeContext()[share.Squash] != "root_squash" {
 		t.Errorf("unexpected volume: %v", v)
 	}
 	vds, err := c.storage.VolumeDefinitions.List(t.Context(), "pvc-1")
@@ -33,12 +40,20 @@ func TestSharedVolume(t *testing.T) {
 		other = "n2"
 	}
 	attach := func(id string, capability *csi.VolumeCapability, context map[string]string) (map[string]string, error) {
-		out, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{VolumeId: id, NodeId: other, VolumeCapability: capability, VolumeContext: context})
+		out, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{
+			VolumeId:         id,
+			NodeId:           other,
+			VolumeCapability: capability,
+			VolumeContext:    context,
+		})
 		return out.GetPublishContext(), err
 	}
 	detach := func(id string) {
 		t.Helper()
-		if _, err := c.ControllerUnpublishVolume(t.Context(), &csi.ControllerUnpublishVolumeRequest{VolumeId: id, NodeId: other}); err != nil {
+		if _, err := c.ControllerUnpublishVolume(t.Context(), &csi.ControllerUnpublishVolumeRequest{
+			VolumeId: id,
+			NodeId:   other,
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -52,8 +67,11 @@ func TestSharedVolume(t *testing.T) {
 		t.Fatalf("the server's devices are %v, %v", devices, err)
 	}
 	clone := newRequest("pvc-2", "n3", map[string]string{"autoPlace": "2"})
-	clone.VolumeContentSource = &csi.VolumeContentSource{Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: "pvc-1"}}}
-	if _, err := c.DeleteVolume(t.Context(), &csi.DeleteVolumeRequest{VolumeId: c.create(clone).GetVolumeId()}); err != nil {
+	clone.VolumeContentSource = &csi.VolumeContentSource{
+		Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: "pvc-1"}},
+	}
+	if _, err := c.DeleteVolume(t.Context(),
+		&csi.DeleteVolumeRequest{VolumeId: c.create(clone).GetVolumeId()}); err != nil {
 		t.Errorf("cannot delete the clone of an exported volume: %v", err)
 	}
 	detach("pvc-1")

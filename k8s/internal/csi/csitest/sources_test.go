@@ -24,11 +24,24 @@ type sampleClass struct {
 
 func sampleClasses() map[string]sampleClass {
 	return map[string]sampleClass{
-		"plain":       {parameters: map[string]string{"layerList": "storage", "storagePool": "pool"}, disks: 1},
-		"double":      {parameters: map[string]string{"autoPlace": "2", "storagePool": "pool"}, disks: 2, replicated: true},
-		"secret":      {parameters: map[string]string{"layerList": "storage", "encryption": "true"}, disks: 1, encrypted: true},
-		"secret-pair": {parameters: map[string]string{"autoPlace": "2", "encryption": "true"}, disks: 2, replicated: true, encrypted: true},
-		"by-group":    {parameters: map[string]string{"resourceGroup": "encrypted"}, disks: 1, encrypted: true},
+		"plain": {parameters: map[string]string{"layerList": "storage", "storagePool": "pool"}, disks: 1},
+		"double": {
+			parameters: map[string]string{"autoPlace": "2", "storagePool": "pool"},
+			disks:      2,
+			replicated: true,
+		},
+		"secret": {
+			parameters: map[string]string{"layerList": "storage", "encryption": "true"},
+			disks:      1,
+			encrypted:  true,
+		},
+		"secret-pair": {
+			parameters: map[string]string{"autoPlace": "2", "encryption": "true"},
+			disks:      2,
+			replicated: true,
+			encrypted:  true,
+		},
+		"by-group": {parameters: map[string]string{"resourceGroup": "encrypted"}, disks: 1, encrypted: true},
 	}
 }
 
@@ -49,8 +62,14 @@ func (c fixture) createSources(r *csi.CreateVolumeRequest) map[string]*csi.Volum
 		c.t.Fatal(err)
 	}
 	return map[string]*csi.VolumeContentSource{
-		"restore": {Type: &csi.VolumeContentSource_Snapshot{Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: snap.GetSnapshot().GetSnapshotId()}}},
-		"clone":   {Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: name}}},
+		"restore": {
+			Type: &csi.VolumeContentSource_Snapshot{
+				Snapshot: &csi.VolumeContentSource_SnapshotSource{SnapshotId: snap.GetSnapshot().GetSnapshotId()},
+			},
+		},
+		"clone": {
+			Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: name}},
+		},
 	}
 }
 

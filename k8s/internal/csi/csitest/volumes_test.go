@@ -43,8 +43,10 @@ func newFixture(t *testing.T, kube ...*kubeapi.Client) fixture {
 }
 
 func mountCapability() *csi.VolumeCapability {
-	return &csi.VolumeCapability{AccessType: &csi.VolumeCapability_Mount{Mount: &csi.VolumeCapability_MountVolume{FsType: "ext4"}},
-		AccessMode: &csi.VolumeCapability_AccessMode{Mode: csi.VolumeCapability_AccessMode_SINGLE_NODE_WRITER}}
+	return &csi.VolumeCapability{
+		AccessType: &csi.VolumeCapability_Mount{Mount: &csi.VolumeCapability_MountVolume{FsType: "ext4"}},
+		AccessMode: &csi.VolumeCapability_AccessMode{Mode: csi.VolumeCapability_AccessMode_SINGLE_NODE_WRITER},
+	}
 }
 
 func nodeTopology(node string) *csi.Topology {
@@ -53,9 +55,16 @@ func nodeTopology(node string) *csi.Topology {
 
 // newRequest returns the request for a 1 GiB claim of a pod on the given node.
 func newRequest(name, node string, params map[string]string) *csi.CreateVolumeRequest {
-	return &csi.CreateVolumeRequest{Name: name, Parameters: params, CapacityRange: &csi.CapacityRange{RequiredBytes: gib << 10},
-		VolumeCapabilities:        []*csi.VolumeCapability{mountCapability()},
-		AccessibilityRequirements: &csi.TopologyRequirement{Preferred: []*csi.Topology{nodeTopology(node)}, Requisite: []*csi.Topology{nodeTopology("n1"), nodeTopology("n2"), nodeTopology("n3")}}}
+	return &csi.CreateVolumeRequest{
+		Name:               name,
+		Parameters:         params,
+		CapacityRange:      &csi.CapacityRange{RequiredBytes: gib << 10},
+		VolumeCapabilities: []*csi.VolumeCapability{mountCapability()},
+		AccessibilityRequirements: &csi.TopologyRequirement{
+			Preferred: []*csi.Topology{nodeTopology(node)},
+			Requisite: []*csi.Topology{nodeTopology("n1"), nodeTopology("n2"), nodeTopology("n3")},
+		},
+	}
 }
 
 func (c fixture) create(r *csi.CreateVolumeRequest) *csi.Volume {
@@ -100,7 +109,10 @@ func (c fixture) expectError(err error, want codes.Code, wantMessage string) {
 // attach it over the network and leave nothing behind when they detach.
 func TestReplicatedVolume(t *testing.T) {
 	c := newFixture(t)
-	v := c.create(newRequest("pvc-1", "n3", map[string]string{"autoPlace": "2", "DrbdOptions/auto-add-quorum-tiebreaker": "false"}))
+	v := c.create(newRequest("pvc-1", "n3", map[string]string{
+		"autoPlace":                              "2",
+		"DrbdOptions/auto-add-quorum-tiebreaker": "false",
+	}))
 	if len(v.GetAccessibleTopology()) > 0 || v.GetVolumeId() != "pvc-1" {
 		t.Errorf("got volume %v, want pvc-1 without topology constraints", v)
 	}
@@ -112,14 +124,21 @@ func TestReplicatedVolume(t *testing.T) {
 	if strings.Contains(placed, other) {
 		other = "n2"
 	}
-	out, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{VolumeId: "pvc-1", NodeId: other, VolumeCapability: mountCapability()})
+	out, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{
+		VolumeId:         "pvc-1",
+		NodeId:           other,
+		VolumeCapability: mountCapability(),
+	})
 	if err != nil || !strings.HasPrefix(out.GetPublishContext()["linstor.csi.linbit.com/device-path"], "/dev/drbd") {
 		t.Fatalf("attached to %s: %v, %v", other, out, err)
 	}
 	if got := c.replicas("pvc-1"); !strings.Contains(got, other+"*") {
 		t.Errorf("after attaching, replicas are on %s", got)
 	}
-	if _, err := c.ControllerUnpublishVolume(t.Context(), &csi.ControllerUnpublishVolumeRequest{VolumeId: "pvc-1", NodeId: other}); err != nil {
+	if _, err := c.ControllerUnpublishVolume(t.Context(), &csi.ControllerUnpublishVolumeRequest{
+		VolumeId: "pvc-1",
+		NodeId:   other,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if got := c.replicas("pvc-1"); got != placed {
@@ -133,7 +152,8 @@ func TestSnapshotsOutliveTheirVolume(t *testing.T) {
 	c := newFixture(t)
 	c.create(newRequest("pvc-1", "n2", map[string]string{"autoPlace": "2"}))
 	snap, err := c.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "snap-1", SourceVolumeId: "pvc-1"})
-	if err != nil || snap.GetSnapshot().GetSnapshotId() != "InCluster:///pvc-1/snap-1" || !snap.GetSnapshot().GetReadyToUse() {
+	if err != nil || snap.GetSnapshot().GetSnapshotId() != "InCluster:///pvc-1/snap-1" || !snap.GetSnapshot().
+		GetReadyToUse() {
 		t.Fatalf("the snapshot is %v, %v", snap, err)
 	}
 	if _, err := c.DeleteVolume(t.Context(), &csi.DeleteVolumeRequest{VolumeId: "pvc-1"}); err != nil {
@@ -153,7 +173,8 @@ func TestSnapshotsOutliveTheirVolume(t *testing.T) {
 	if v := c.create(restored); v.GetCapacityBytes() != 2*gib<<10 {
 		t.Errorf("the restored volume has %d bytes", v.GetCapacityBytes())
 	}
-	if _, err := c.DeleteSnapshot(t.Context(), &csi.DeleteSnapshotRequest{SnapshotId: snap.GetSnapshot().GetSnapshotId()}); err != nil {
+	if _, err := c.DeleteSnapshot(t.Context(),
+		&csi.DeleteSnapshotRequest{SnapshotId: snap.GetSnapshot().GetSnapshotId()}); err != nil {
 		t.Fatal(err)
 	}
 	all, err := c.storage.ResourceDefinitions.List(t.Context())
@@ -197,7 +218,10 @@ func TestRejectedByController(t *testing.T) {
 		{"resourceGroup", "../nodes", codes.InvalidArgument, "not a valid resource group name"},
 		{"storagePool", "missing", codes.ResourceExhausted, "Cause: the pool is not in the list"},
 	} {
-		_, err := c.CreateVolume(t.Context(), newRequest("pvc-1", "n1", map[string]string{"layerList": "storage", tt.key: tt.value}))
+		_, err := c.CreateVolume(t.Context(), newRequest("pvc-1", "n1", map[string]string{
+			"layerList": "storage",
+			tt.key:      tt.value,
+		}))
 		c.expectError(err, tt.want, tt.wantMessage)
 		if left := must(c.storage.ResourceDefinitions.List(t.Context())); len(left) > 0 {
 			t.Errorf("%s=%s left %v behind", tt.key, tt.value, left)
@@ -213,7 +237,11 @@ func TestLocalVolume(t *testing.T) {
 	if top := v.GetAccessibleTopology(); len(top) != 1 || top[0].GetSegments()["linbit.com/hostname"] != "n2" {
 		t.Errorf("the volume can be used on %v, want n2", top)
 	}
-	_, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{VolumeId: "pvc-1", NodeId: "n1", VolumeCapability: mountCapability()})
+	_, err := c.ControllerPublishVolume(t.Context(), &csi.ControllerPublishVolumeRequest{
+		VolumeId:         "pvc-1",
+		NodeId:           "n1",
+		VolumeCapability: mountCapability(),
+	})
 	c.expectError(err, codes.FailedPrecondition, "its data is on node n2")
 	if got := c.replicas("pvc-1"); got != "n2" {
 		t.Errorf("replicas are on %s", got)
@@ -229,7 +257,9 @@ func TestLocalClone(t *testing.T) {
 	clone := func(name, node string) *csi.CreateVolumeRequest {
 		r := newRequest(name, node, params)
 		r.AccessibilityRequirements.Requisite = r.GetAccessibilityRequirements().GetPreferred()
-		r.VolumeContentSource = &csi.VolumeContentSource{Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: "pvc-1"}}}
+		r.VolumeContentSource = &csi.VolumeContentSource{
+			Type: &csi.VolumeContentSource_Volume{Volume: &csi.VolumeContentSource_VolumeSource{VolumeId: "pvc-1"}},
+		}
 		return r
 	}
 	_, err := c.CreateVolume(t.Context(), clone("pvc-2", "n1"))
@@ -265,9 +295,15 @@ func TestNoSpace(t *testing.T) {
 // next class removes both.
 func TestVolumeAttributesClass(t *testing.T) {
 	c := newFixture(t)
-	c.create(newRequest("pvc-1", "n2", map[string]string{"autoPlace": "1", "DrbdOptions/auto-add-quorum-tiebreaker": "false"}))
+	c.create(newRequest("pvc-1", "n2", map[string]string{
+		"autoPlace":                              "1",
+		"DrbdOptions/auto-add-quorum-tiebreaker": "false",
+	}))
 	modify := func(params map[string]string) error {
-		_, err := c.ControllerModifyVolume(t.Context(), &csi.ControllerModifyVolumeRequest{VolumeId: "pvc-1", MutableParameters: params})
+		_, err := c.ControllerModifyVolume(t.Context(), &csi.ControllerModifyVolumeRequest{
+			VolumeId:          "pvc-1",
+			MutableParameters: params,
+		})
 		return err
 	}
 	const buffers = "DrbdOptions/Net/max-buffers"
@@ -299,7 +335,11 @@ func TestVolumeAttributesClass(t *testing.T) {
 func TestDetachFromDeadNode(t *testing.T) {
 	c, ctx := newFixture(t), t.Context()
 	attach := func(id, node string) string {
-		return must(c.ControllerPublishVolume(ctx, &csi.ControllerPublishVolumeRequest{VolumeId: id, NodeId: node, VolumeCapability: mountCapability()})).GetPublishContext()[controller.ContextDevice]
+		return must(c.ControllerPublishVolume(ctx, &csi.ControllerPublishVolumeRequest{
+			VolumeId:         id,
+			NodeId:           node,
+			VolumeCapability: mountCapability(),
+		})).GetPublishContext()[controller.ContextDevice]
 	}
 	for _, n := range []string{"n4", "n5"} {
 		c.sim.AddNode(n, gib)

@@ -25,7 +25,11 @@ func TestSnapshotWarningIsLogged(t *testing.T) {
 			return
 		}
 		api.ServeHTTP(httptest.NewRecorder(), r)
-		_ = json.NewEncoder(w).Encode([]v1.ApiCallRc{{RetCode: v1.MaskWarn, Message: "not frozen", Cause: "freeze timed out"}})
+		_ = json.NewEncoder(w).Encode([]v1.ApiCallRc{{
+			RetCode: v1.MaskWarn,
+			Message: "not frozen",
+			Cause:   "freeze timed out",
+		}})
 	}))
 	defer warning.Close()
 
@@ -34,7 +38,10 @@ func TestSnapshotWarningIsLogged(t *testing.T) {
 		Client: must(client.New(client.Config{Controllers: []string{warning.URL}})),
 		Log:    slog.New(slog.NewTextHandler(&log, nil)),
 	})
-	created := must(server.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{Name: "first", SourceVolumeId: "pvc-1"}))
+	created := must(server.CreateSnapshot(t.Context(), &csi.CreateSnapshotRequest{
+		Name:           "first",
+		SourceVolumeId: "pvc-1",
+	}))
 	if !created.GetSnapshot().GetReadyToUse() || !strings.Contains(log.String(), "freeze timed out") {
 		t.Errorf("response %v, log %q; want a ready snapshot and the warning's cause", created, log.String())
 	}

@@ -25,14 +25,15 @@ func Volume(id string, replicas []v1.ResourceWithVolumes) *csi.VolumeHealth {
 	usable := false
 	for _, r := range replicas {
 		reason := cmp.Or(blockedReason(r), degradedReason(r))
-		usable = usable || reason == "" && topology.HasDisk(r.Resource)
+		usable = usable || (reason == "" && topology.HasDisk(r.Resource))
 		if reason != "" && !slices.Contains(r.Flags, "INACTIVE") {
 			problems = append(problems, "node "+r.NodeName+": "+reason)
 		}
 	}
 	switch {
 	case !usable:
-		return unhealthy(id, csi.VolumeHealthErrorType_INACCESSIBLE, "NoUsableReplica", cmp.Or(strings.Join(problems, "; "), "the volume has no replica"))
+		return unhealthy(id, csi.VolumeHealthErrorType_INACCESSIBLE, "NoUsableReplica",
+			cmp.Or(strings.Join(problems, "; "), "the volume has no replica"))
 	case len(problems) > 0:
 		return unhealthy(id, csi.VolumeHealthErrorType_DEGRADED, "ReplicaUnhealthy", strings.Join(problems, "; "))
 	}
@@ -60,7 +61,8 @@ func blockedReason(r v1.ResourceWithVolumes) string {
 		return ""
 	case r.State.NoQuorum:
 		return "no quorum"
-	case slices.ContainsFunc(r.State.Suspended, func(reason string) bool { return reason != "user" }): // snapshots suspend I/O with the reason "user"
+	// snapshots suspend I/O with the reason "user"
+	case slices.ContainsFunc(r.State.Suspended, func(reason string) bool { return reason != "user" }):
 		return "I/O is suspended"
 	}
 	return ""
@@ -94,7 +96,11 @@ func Node(n v1.Node, pools []v1.StoragePool) []*csi.NodeGetStorageHealthResponse
 	if len(problems) == 0 {
 		return nil
 	}
-	return []*backend{{Status: csi.StorageHealthErrorType_STORAGE_DEGRADED, Reason: "StoragePoolError", Message: strings.Join(problems, " ")}}
+	return []*backend{{
+		Status:  csi.StorageHealthErrorType_STORAGE_DEGRADED,
+		Reason:  "StoragePoolError",
+		Message: strings.Join(problems, " "),
+	}}
 }
 
 func usesDRBD(r v1.ResourceWithVolumes) bool {

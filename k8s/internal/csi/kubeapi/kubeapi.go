@@ -58,7 +58,8 @@ func (c *Client) core() *rest.Request { return c.rest.Get().AbsPath("/api/v1") }
 func fetch(ctx context.Context, req *rest.Request, out any) error {
 	body, err := req.MaxRetries(0).DoRaw(ctx)
 	if apierrors.IsForbidden(err) {
-		return fmt.Errorf("cannot read %s: forbidden; allow it in the ClusterRole linstor-csi-controller", req.URL().Path)
+		return fmt.Errorf("cannot read %s: forbidden; allow it in the ClusterRole linstor-csi-controller",
+			req.URL().Path)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot read %s: %w", req.URL().Path, err)

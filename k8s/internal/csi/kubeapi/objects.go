@@ -86,7 +86,12 @@ func (c *Client) Volumes(ctx context.Context, volumeHandle string) ([]Volume, er
 	var out []Volume
 	for _, pv := range all.Items {
 		if s := pv.Spec; s.CSI.Driver == handle.Driver && s.CSI.VolumeHandle == volumeHandle {
-			out = append(out, Volume{Name: pv.Metadata.Name, Policy: s.PersistentVolumeReclaimPolicy, Namespace: s.ClaimRef.Namespace, Claim: s.ClaimRef.Name})
+			out = append(out, Volume{
+				Name:      pv.Metadata.Name,
+				Policy:    s.PersistentVolumeReclaimPolicy,
+				Namespace: s.ClaimRef.Namespace,
+				Claim:     s.ClaimRef.Name,
+			})
 		}
 	}
 	return out, err

@@ -43,7 +43,7 @@ func isMountOf(m *mountinfo.Info, id uint64) bool {
 	if unix.Mkdev(uint32(m.Major), uint32(m.Minor)) == id {
 		return true
 	}
-	if m.FSType != "devtmpfs" && m.FSType != "tmpfs" || m.Root == "/" {
+	if (m.FSType != "devtmpfs" && m.FSType != "tmpfs") || m.Root == "/" {
 		return false
 	}
 	raw, err := deviceNumber(m.Mountpoint)
@@ -274,8 +274,14 @@ func (Host) Usage(target string) (Usage, error) {
 		return Usage{}, fmt.Errorf("cannot stat %s: %w", target, err)
 	}
 	unit := int64(st.Bsize)
-	return Usage{Bytes: int64(st.Blocks) * unit, BytesFree: int64(st.Bavail) * unit, BytesUsed: int64(st.Blocks-st.Bfree) * unit,
-		Inodes: int64(st.Files), InodesFree: int64(st.Ffree), InodesUsed: int64(st.Files - st.Ffree)}, nil
+	return Usage{
+		Bytes:      int64(st.Blocks) * unit,
+		BytesFree:  int64(st.Bavail) * unit,
+		BytesUsed:  int64(st.Blocks-st.Bfree) * unit,
+		Inodes:     int64(st.Files),
+		InodesFree: int64(st.Ffree),
+		InodesUsed: int64(st.Files - st.Ffree),
+	}, nil
 }
 
 // execute runs a command to completion, even if ctx is canceled. Interrupting the repair or resize of a file

@@ -84,7 +84,10 @@ func mountCommands(r Request, o observed) ([]command, error) {
 		opts = append(opts, "nouuid") // a clone has the same UUID as its source
 	}
 	mount := func(access string, extraOpts ...string) command {
-		return command{args: []string{"mount", "-t", r.FS, "-o", strings.Join(slices.Concat(opts, extraOpts), ","), access, r.Device, r.Target}}
+		return command{
+			args: []string{"mount", "-t", r.FS, "-o", strings.Join(slices.Concat(opts, extraOpts), ","), access,
+				r.Device, r.Target},
+		}
 	}
 	var out []command
 	if r.ReadOnly {
@@ -128,7 +131,8 @@ func XFSSettings(commands string) ([]string, error) {
 			continue
 		}
 		if !xfsSetting.MatchString(c) {
-			return nil, fmt.Errorf(`%q is not allowed after a mount; use extsize, cowextsize, chattr or chproj, such as "extsize 2m"`, c)
+			return nil, fmt.Errorf(`%q is not allowed after a mount; use extsize, cowextsize, chattr or chproj, `+
+				`such as "extsize 2m"`, c)
 		}
 		out = append(out, c)
 	}

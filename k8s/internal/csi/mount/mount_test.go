@@ -17,12 +17,30 @@ func TestMountCommands(t *testing.T) {
 		o    observed
 		want string
 	}{
-		"ext4":               {r: Request{FS: "ext4", Options: []string{"noatime"}}, want: "e2fsck -p /dev/x; mount -t ext4 -o _netdev,noatime -w /dev/x /pod"},
-		"device has grown":   {r: Request{FS: "ext4"}, o: observed{larger: true}, want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -t ext4 -o _netdev -w /dev/x /pod"},
-		"second pod":         {r: Request{FS: "ext4"}, o: observed{inUse: true, larger: true}, want: "mount -t ext4 -o _netdev -w /dev/x /pod"},
-		"read-only":          {r: Request{FS: "ext4", ReadOnly: true}, o: observed{larger: true}, want: "mount -t ext4 -o _netdev,ro,norecovery -r /dev/x /pod"},
+		"ext4": {
+			r:    Request{FS: "ext4", Options: []string{"noatime"}},
+			want: "e2fsck -p /dev/x; mount -t ext4 -o _netdev,noatime -w /dev/x /pod",
+		},
+		"device has grown": {
+			r:    Request{FS: "ext4"},
+			o:    observed{larger: true},
+			want: "e2fsck -f -p /dev/x; resize2fs /dev/x; mount -t ext4 -o _netdev -w /dev/x /pod",
+		},
+		"second pod": {
+			r:    Request{FS: "ext4"},
+			o:    observed{inUse: true, larger: true},
+			want: "mount -t ext4 -o _netdev -w /dev/x /pod",
+		},
+		"read-only": {
+			r:    Request{FS: "ext4", ReadOnly: true},
+			o:    observed{larger: true},
+			want: "mount -t ext4 -o _netdev,ro,norecovery -r /dev/x /pod",
+		},
 		"xfs, maybe a clone": {r: Request{FS: "xfs"}, want: "mount -t xfs -o _netdev,nouuid -w /dev/x /pod"},
-		"staged":             {r: Request{FS: "xfs", Staged: "/stage", ReadOnly: true}, want: "mount -o bind,ro /stage /pod"},
+		"staged": {
+			r:    Request{FS: "xfs", Staged: "/stage", ReadOnly: true},
+			want: "mount -o bind,ro /stage /pod",
+		},
 	} {
 		tt.r.Device, tt.r.Target = "/dev/x", "/pod"
 		steps, err := mountCommands(tt.r, tt.o)
@@ -129,10 +147,17 @@ func TestReadOnlyMounts(t *testing.T) {
 			device := loopDevice(t, inDir("disk"), size)
 			output(t, "mkfs."+fs, "-q", device)
 			mountForTest(t, Request{Device: device, Target: inDir("stage"), FS: fs})
-			output(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`, inDir("stage"))
+			output(t, "sh", "-c", `for i in $(seq 20); do echo row | dd of="$0/f$i" conv=fsync status=none; done`,
+				inDir("stage"))
 			output(t, "cp", "--sparse=always", inDir("disk"), inDir("snapshot"))
 			snapshot := loopDevice(t, inDir("snapshot"), size)
-			mountForTest(t, Request{Device: device, Target: inDir("reader"), FS: fs, Staged: inDir("stage"), ReadOnly: true})
+			mountForTest(t, Request{
+				Device:   device,
+				Target:   inDir("reader"),
+				FS:       fs,
+				Staged:   inDir("stage"),
+				ReadOnly: true,
+			})
 			mountForTest(t, Request{Device: snapshot, Target: inDir("restored"), FS: fs, ReadOnly: true})
 			for _, target := range []string{"reader", "restored"} {
 				if got := output(t, "sh", "-c", `cat "$0"/f*`, inDir(target)); got != strings.Repeat("row\n", 20) {

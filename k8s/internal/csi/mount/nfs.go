@@ -27,7 +27,8 @@ func (Host) MountNFS(ctx context.Context, n NFS) error {
 	d := net.Dialer{Timeout: probeTimeout}
 	conn, err := d.DialContext(ctx, "tcp", n.Server)
 	if err != nil {
-		return fmt.Errorf("the NFS server is not reachable yet, or this node's address is missing from the NetworkPolicy linstor-csi-nfs-nodes-only: %w", err)
+		return fmt.Errorf("the NFS server is not reachable yet, or this node's address is missing from the "+
+			"NetworkPolicy linstor-csi-nfs-nodes-only: %w", err)
 	}
 	server, local := conn.RemoteAddr().(*net.TCPAddr), conn.LocalAddr().(*net.TCPAddr)
 	if err := conn.Close(); err != nil {
@@ -44,7 +45,8 @@ func (Host) MountNFS(ctx context.Context, n NFS) error {
 // a server that has moved; connections from the old port would still be routed to the old location. The
 // user's options come last and take precedence.
 func (n NFS) mountCommand(server, local *net.TCPAddr) command {
-	opts := []string{"vers=4.2", "proto=tcp", "port=" + fmt.Sprint(server.Port), "addr=" + server.IP.String(), "clientaddr=" + local.IP.String(),
+	opts := []string{"vers=4.2", "proto=tcp", "port=" + fmt.Sprint(server.Port), "addr=" + server.IP.String(),
+		"clientaddr=" + local.IP.String(),
 		"hard", "noresvport", "timeo=100", "retrans=2"}
 	if server.IP.To4() == nil {
 		opts[1] = "proto=tcp6"
@@ -57,5 +59,8 @@ func (n NFS) mountCommand(server, local *net.TCPAddr) command {
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
-	return command{args: []string{"mount", "-i", access, "-t", "nfs4", "-o", strings.Join(append(opts, n.Options...), ","), host + ":" + n.Path, n.Target}}
+	return command{
+		args: []string{"mount", "-i", access, "-t", "nfs4", "-o", strings.Join(append(opts, n.Options...), ","),
+			host + ":" + n.Path, n.Target},
+	}
 }

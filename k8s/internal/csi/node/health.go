@@ -13,7 +13,9 @@ import (
 )
 
 // NodeGetVolumeHealth reports whether the pods on this node can use a volume.
-func (s *Server) NodeGetVolumeHealth(ctx context.Context, r *csi.NodeGetVolumeHealthRequest) (*csi.NodeGetVolumeHealthResponse, error) {
+func (s *Server) NodeGetVolumeHealth(
+	ctx context.Context, r *csi.NodeGetVolumeHealthRequest,
+) (*csi.NodeGetVolumeHealthResponse, error) {
 	id := r.GetVolumeId()
 	if err := requireFields("volume ID", handle.Resource(id)); err != nil {
 		return nil, err
@@ -29,7 +31,9 @@ func (s *Server) NodeGetVolumeHealth(ctx context.Context, r *csi.NodeGetVolumeHe
 }
 
 // NodeGetStorageHealth reports the health of this node's satellite and storage pools.
-func (s *Server) NodeGetStorageHealth(ctx context.Context, _ *csi.NodeGetStorageHealthRequest) (*csi.NodeGetStorageHealthResponse, error) {
+func (s *Server) NodeGetStorageHealth(
+	ctx context.Context, _ *csi.NodeGetStorageHealthRequest,
+) (*csi.NodeGetStorageHealthResponse, error) {
 	n, err := s.cfg.Client.Nodes.Get(ctx, s.cfg.Node)
 	if err != nil {
 		return nil, status.Errorf(codes.Unavailable, "cannot get node %s: %v", s.cfg.Node, err)

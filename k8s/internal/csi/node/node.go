@@ -48,7 +48,9 @@ type Server struct {
 func New(cfg Config) *Server { return &Server{cfg: cfg} }
 
 // NodeGetCapabilities returns the capabilities of the node service.
-func (s *Server) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequest) (*csi.NodeGetCapabilitiesResponse, error) {
+func (s *Server) NodeGetCapabilities(
+	context.Context, *csi.NodeGetCapabilitiesRequest,
+) (*csi.NodeGetCapabilitiesResponse, error) {
 	out := &csi.NodeGetCapabilitiesResponse{}
 	for _, c := range []csi.NodeServiceCapability_RPC_Type{
 		csi.NodeServiceCapability_RPC_STAGE_UNSTAGE_VOLUME,
@@ -68,7 +70,8 @@ func (s *Server) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRe
 func (s *Server) NodeGetInfo(ctx context.Context, _ *csi.NodeGetInfoRequest) (*csi.NodeGetInfoResponse, error) {
 	n, err := s.cfg.Client.Nodes.Get(ctx, s.cfg.Node)
 	if client.IsNotFound(err) {
-		return nil, status.Errorf(codes.NotFound, "node %s is not in the storage cluster; add it with 'holdfast node create'", s.cfg.Node)
+		return nil, status.Errorf(codes.NotFound,
+			"node %s is not in the storage cluster; add it with 'holdfast node create'", s.cfg.Node)
 	}
 	if err != nil {
 		return nil, status.Errorf(codes.Unavailable, "cannot get node %s: %v", s.cfg.Node, err)
@@ -77,7 +80,8 @@ func (s *Server) NodeGetInfo(ctx context.Context, _ *csi.NodeGetInfoRequest) (*c
 	if s.cfg.PoolLabels {
 		all, err := s.cfg.Client.StoragePools.List(ctx, s.cfg.Node)
 		if err != nil {
-			return nil, status.Errorf(codes.Unavailable, "cannot list the storage pools of node %s: %v", s.cfg.Node, err)
+			return nil, status.Errorf(codes.Unavailable, "cannot list the storage pools of node %s: %v",
+				s.cfg.Node, err)
 		}
 		pools = topology.Pools(all)[strings.ToLower(n.Name)]
 	}
@@ -86,7 +90,9 @@ func (s *Server) NodeGetInfo(ctx context.Context, _ *csi.NodeGetInfoRequest) (*c
 }
 
 // NodePublishVolume mounts a volume at the target path of a pod.
-func (s *Server) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
+func (s *Server) NodePublishVolume(
+	ctx context.Context, r *csi.NodePublishVolumeRequest,
+) (*csi.NodePublishVolumeResponse, error) {
 	capability := r.GetVolumeCapability()
 	if err := requireFields("volume ID", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
 		return nil, err
@@ -119,9 +125,13 @@ func (s *Server) publishDevice(ctx context.Context, r *csi.NodePublishVolumeRequ
 	if err != nil {
 		return status.Errorf(codes.Internal, "volume %s: %v", id, err)
 	}
-	others := slices.DeleteFunc(targets, func(t string) bool { return t == r.GetTargetPath() || t == r.GetStagingTargetPath() })
-	if capability.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER && len(others) > 0 {
-		return status.Errorf(codes.FailedPrecondition, "volume %s allows only one pod at a time and is still mounted at %s", id, others[0])
+	others := slices.DeleteFunc(targets, func(t string) bool {
+		return t == r.GetTargetPath() || t == r.GetStagingTargetPath()
+	})
+	if capability.GetAccessMode().GetMode() == csi.VolumeCapability_AccessMode_SINGLE_NODE_SINGLE_WRITER &&
+		len(others) > 0 {
+		return status.Errorf(codes.FailedPrecondition,
+			"volume %s allows only one pod at a time and is still mounted at %s", id, others[0])
 	}
 	m := mount.Request{Device: device, Target: r.GetTargetPath(), ReadOnly: isReadOnly(r)}
 	if capability.GetMount() != nil {
@@ -160,7 +170,9 @@ func (s *Server) devicePath(ctx context.Context, r volumeRequest) (string, error
 }
 
 // NodeUnpublishVolume unmounts a volume from the target path of a pod.
-func (s *Server) NodeUnpublishVolume(ctx context.Context, r *csi.NodeUnpublishVolumeRequest) (*csi.NodeUnpublishVolumeResponse, error) {
+func (s *Server) NodeUnpublishVolume(
+	ctx context.Context, r *csi.NodeUnpublishVolumeRequest,
+) (*csi.NodeUnpublishVolumeResponse, error) {
 	if err := requireFields("volume ID", r.GetVolumeId(), "target path", r.GetTargetPath()); err != nil {
 		return nil, err
 	}
@@ -180,7 +192,9 @@ func (s *Server) unmount(ctx context.Context, id, path string) error {
 }
 
 // NodeGetVolumeStats returns the space and inode usage of a volume.
-func (s *Server) NodeGetVolumeStats(_ context.Context, r *csi.NodeGetVolumeStatsRequest) (*csi.NodeGetVolumeStatsResponse, error) {
+func (s *Server) NodeGetVolumeStats(
+	_ context.Context, r *csi.NodeGetVolumeStatsRequest,
+) (*csi.NodeGetVolumeStatsResponse, error) {
 	if err := s.checkMounted(r.GetVolumeId(), r.GetVolumePath()); err != nil {
 		return nil, err
 	}
@@ -188,15 +202,27 @@ func (s *Server) NodeGetVolumeStats(_ context.Context, r *csi.NodeGetVolumeStats
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "volume %s: %v", r.GetVolumeId(), err)
 	}
-	out := &csi.NodeGetVolumeStatsResponse{Usage: []*csi.VolumeUsage{{Unit: csi.VolumeUsage_BYTES, Total: u.Bytes, Used: u.BytesUsed, Available: u.BytesFree}}}
+	out := &csi.NodeGetVolumeStatsResponse{Usage: []*csi.VolumeUsage{{
+		Unit:      csi.VolumeUsage_BYTES,
+		Total:     u.Bytes,
+		Used:      u.BytesUsed,
+		Available: u.BytesFree,
+	}}}
 	if !u.Raw {
-		out.Usage = append(out.Usage, &csi.VolumeUsage{Unit: csi.VolumeUsage_INODES, Total: u.Inodes, Used: u.InodesUsed, Available: u.InodesFree})
+		out.Usage = append(out.Usage, &csi.VolumeUsage{
+			Unit:      csi.VolumeUsage_INODES,
+			Total:     u.Inodes,
+			Used:      u.InodesUsed,
+			Available: u.InodesFree,
+		})
 	}
 	return out, nil
 }
 
 // NodeExpandVolume grows the file system after its volume was expanded.
-func (s *Server) NodeExpandVolume(ctx context.Context, r *csi.NodeExpandVolumeRequest) (*csi.NodeExpandVolumeResponse, error) {
+func (s *Server) NodeExpandVolume(
+	ctx context.Context, r *csi.NodeExpandVolumeRequest,
+) (*csi.NodeExpandVolumeResponse, error) {
 	if err := s.checkMounted(r.GetVolumeId(), r.GetVolumePath()); err != nil {
 		return nil, err
 	}

@@ -15,9 +15,12 @@ import (
 )
 
 // publishClient mounts a shared volume from its NFS server.
-func (s *Server) publishClient(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
+func (s *Server) publishClient(
+	ctx context.Context, r *csi.NodePublishVolumeRequest,
+) (*csi.NodePublishVolumeResponse, error) {
 	if r.GetVolumeCapability().GetMount() == nil {
-		return nil, status.Errorf(codes.InvalidArgument, "volume %s is exported over NFS and cannot be used as a raw device", r.GetVolumeId())
+		return nil, status.Errorf(codes.InvalidArgument,
+			"volume %s is exported over NFS and cannot be used as a raw device", r.GetVolumeId())
 	}
 	server, err := share.Address(r.GetVolumeContext()[share.Export], r.GetVolumeId())
 	if err != nil {
@@ -30,19 +33,28 @@ func (s *Server) publishClient(ctx context.Context, r *csi.NodePublishVolumeRequ
 	if source != "" {
 		return &csi.NodePublishVolumeResponse{}, nil
 	}
-	err = s.cfg.Mounter.MountNFS(ctx, mount.NFS{Server: server, Path: "/" + r.GetVolumeId(), Target: r.GetTargetPath(), ReadOnly: isReadOnly(r),
-		Options: r.GetVolumeCapability().GetMount().GetMountFlags()})
+	err = s.cfg.Mounter.MountNFS(ctx, mount.NFS{
+		Server:   server,
+		Path:     "/" + r.GetVolumeId(),
+		Target:   r.GetTargetPath(),
+		ReadOnly: isReadOnly(r),
+		Options:  r.GetVolumeCapability().GetMount().GetMountFlags(),
+	})
 	if err != nil {
-		return nil, status.Errorf(codes.Unavailable, "cannot mount volume %s (see 'kubectl describe pvc' for details): %v", r.GetVolumeId(), err)
+		return nil, status.Errorf(codes.Unavailable,
+			"cannot mount volume %s (see 'kubectl describe pvc' for details): %v", r.GetVolumeId(), err)
 	}
 	return &csi.NodePublishVolumeResponse{}, nil
 }
 
 // publishServer mounts the state volume of an NFS server, and the data volume inside it.
-func (s *Server) publishServer(ctx context.Context, r *csi.NodePublishVolumeRequest, resource string) (*csi.NodePublishVolumeResponse, error) {
+func (s *Server) publishServer(
+	ctx context.Context, r *csi.NodePublishVolumeRequest, resource string,
+) (*csi.NodePublishVolumeResponse, error) {
 	data, state := r.GetPublishContext()[controller.ContextDevice], r.GetPublishContext()[controller.ContextState]
 	if data == "" || state == "" {
-		return nil, status.Errorf(codes.InvalidArgument, "volume %s: the publish context is missing the data or state device", r.GetVolumeId())
+		return nil, status.Errorf(codes.InvalidArgument,
+			"volume %s: the publish context is missing the data or state device", r.GetVolumeId())
 	}
 	outer := mount.Request{Device: state, Target: r.GetTargetPath(), FS: controller.DefaultFS}
 	inner := stagingMount(r, data)
@@ -51,7 +63,8 @@ func (s *Server) publishServer(ctx context.Context, r *csi.NodePublishVolumeRequ
 		targets, err := s.cfg.Mounter.Targets(m.Device)
 		if err == nil && !slices.Contains(targets, m.Target) {
 			if len(targets) > 0 {
-				return nil, status.Errorf(codes.FailedPrecondition, "volume %s is still mounted at %s and allows only one NFS server at a time", resource, targets[0])
+				return nil, status.Errorf(codes.FailedPrecondition,
+					"volume %s is still mounted at %s and allows only one NFS server at a time", resource, targets[0])
 			}
 			err = s.cfg.Mounter.Mount(ctx, m)
 		}

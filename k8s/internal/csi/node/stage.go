@@ -26,7 +26,9 @@ type volumeRequest interface {
 
 // NodeStageVolume mounts a file system once for all pods of the node, which get bind mounts of it.
 // Raw volumes and both ends of an NFS export are mounted when they are published.
-func (s *Server) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest) (*csi.NodeStageVolumeResponse, error) {
+func (s *Server) NodeStageVolume(
+	ctx context.Context, r *csi.NodeStageVolumeRequest,
+) (*csi.NodeStageVolumeResponse, error) {
 	if err := requireFields("volume ID", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
 		return nil, err
 	}
@@ -50,7 +52,9 @@ func (s *Server) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequ
 }
 
 // NodeUnstageVolume unmounts a file system after the last pod has stopped using it.
-func (s *Server) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeRequest) (*csi.NodeUnstageVolumeResponse, error) {
+func (s *Server) NodeUnstageVolume(
+	ctx context.Context, r *csi.NodeUnstageVolumeRequest,
+) (*csi.NodeUnstageVolumeResponse, error) {
 	if err := requireFields("volume ID", r.GetVolumeId(), "staging path", r.GetStagingTargetPath()); err != nil {
 		return nil, err
 	}
@@ -69,9 +73,14 @@ func (s *Server) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolume
 // mode allows no writers.
 func stagingMount(r volumeRequest, device string) mount.Request {
 	m := r.GetVolumeCapability().GetMount()
-	out := mount.Request{Device: device, Target: r.GetStagingTargetPath(), ReadOnly: isReaderOnly(r.GetVolumeCapability()),
-		FS: cmp.Or(m.GetFsType(), controller.DefaultFS), Options: m.GetMountFlags(),
-		XFSCommands: r.GetVolumeContext()[controller.ContextXFSCommands]}
+	out := mount.Request{
+		Device:      device,
+		Target:      r.GetStagingTargetPath(),
+		ReadOnly:    isReaderOnly(r.GetVolumeCapability()),
+		FS:          cmp.Or(m.GetFsType(), controller.DefaultFS),
+		Options:     m.GetMountFlags(),
+		XFSCommands: r.GetVolumeContext()[controller.ContextXFSCommands],
+	}
 	if o := r.GetVolumeContext()[controller.ContextMountOptions]; o != "" {
 		out.Options = append(slices.Clone(out.Options), strings.Split(o, ",")...)
 	}
@@ -80,7 +89,8 @@ func stagingMount(r volumeRequest, device string) mount.Request {
 
 func isReaderOnly(c *csi.VolumeCapability) bool {
 	mode := c.GetAccessMode().GetMode()
-	return mode == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY || mode == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY
+	return mode == csi.VolumeCapability_AccessMode_SINGLE_NODE_READER_ONLY ||
+		mode == csi.VolumeCapability_AccessMode_MULTI_NODE_READER_ONLY
 }
 
 // ensureMounted mounts a device unless it is already mounted at the target.

@@ -27,11 +27,18 @@ type Registrar struct {
 
 // GetInfo returns the plugin information to the kubelet.
 func (k *Registrar) GetInfo(context.Context, *registration.InfoRequest) (*registration.PluginInfo, error) {
-	return &registration.PluginInfo{Type: registration.CSIPlugin, Name: handle.Driver, Endpoint: k.Socket, SupportedVersions: []string{"1.0.0"}}, nil
+	return &registration.PluginInfo{
+		Type:              registration.CSIPlugin,
+		Name:              handle.Driver,
+		Endpoint:          k.Socket,
+		SupportedVersions: []string{"1.0.0"},
+	}, nil
 }
 
 // NotifyRegistrationStatus receives the result of the registration from the kubelet.
-func (k *Registrar) NotifyRegistrationStatus(_ context.Context, r *registration.RegistrationStatus) (*registration.RegistrationStatusResponse, error) {
+func (k *Registrar) NotifyRegistrationStatus(
+	_ context.Context, r *registration.RegistrationStatus,
+) (*registration.RegistrationStatusResponse, error) {
 	if !r.GetPluginRegistered() {
 		k.Log.Warn("kubelet rejected the driver registration", "error", r.GetError())
 		k.OnRejected()

@@ -62,7 +62,11 @@ func Name(resource string) string {
 
 // URL returns the NFS URL of a resource.
 func URL(namespace, resource string) string {
-	return (&url.URL{Scheme: "nfs", Host: net.JoinHostPort(Name(resource)+"."+namespace+".svc", fmt.Sprint(Port)), Path: "/" + resource}).String()
+	return (&url.URL{
+		Scheme: "nfs",
+		Host:   net.JoinHostPort(Name(resource)+"."+namespace+".svc", fmt.Sprint(Port)),
+		Path:   "/" + resource,
+	}).String()
 }
 
 // Namespace returns the namespace of the NFS server from the URL of its volume.

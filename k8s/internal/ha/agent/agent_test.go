@@ -32,7 +32,19 @@ type inProcessTransport struct{ c *cluster.Cluster }
 
 func (d inProcessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	in, out := io.Pipe()
-	w := &pipeResponseWriter{out: out, res: &http.Response{Header: http.Header{}, Body: in, Request: r, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1}, started: make(chan struct{})}
+	w := &pipeResponseWriter{
+		out: out,
+		res: &http.Response{
+			Header:        http.Header{},
+			Body:          in,
+			Request:       r,
+			Proto:         "HTTP/1.1",
+			ProtoMajor:    1,
+			ProtoMinor:    1,
+			ContentLength: -1,
+		},
+		started: make(chan struct{}),
+	}
 	if r.Body == nil {
 		r.Body = http.NoBody
 	}
@@ -78,8 +90,14 @@ func newFixture(t *testing.T) *fixture {
 	c.Network = simhost.NewNetwork()
 	c.StartController()
 	nodes := []string{"n1", "n2", "n3"}
-	b := &fixture{t: t, storage: c, kube: fake.NewClientBuilder().WithScheme(clientgo.Scheme).
-		WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).Build()}
+	b := &fixture{
+		t:       t,
+		storage: c,
+		kube: fake.NewClientBuilder().WithScheme(clientgo.Scheme).
+			WithIndex(&corev1.Pod{}, "spec.nodeName", func(o client.Object) []string {
+				return []string{o.(*corev1.Pod).Spec.NodeName}
+			}).Build(),
+	}
 	for _, n := range nodes {
 		c.AddNode(n, 64<<20)
 		c.Register(n)
@@ -100,17 +118,22 @@ func (b *fixture) create(into client.Object, text string) {
 
 // createVolume creates a volume with replicas on n1 and n2, and a pod on n1 that uses it.
 func (b *fixture) createVolume(name string) {
-	b.storage.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}})
-	b.storage.Must("POST", "/v1/resource-definitions/"+name+"/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 20}})
+	b.storage.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: name}})
+	b.storage.Must("POST", "/v1/resource-definitions/"+name+"/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 1 << 20}})
 	for _, n := range []string{"n1", "n2"} {
-		b.storage.Must("POST", "/v1/resource-definitions/"+name+"/resources/"+n+"/make-available", v1.ResourceMakeAvailable{Diskful: true})
+		b.storage.Must("POST", "/v1/resource-definitions/"+name+"/resources/"+n+"/make-available",
+			v1.ResourceMakeAvailable{Diskful: true})
 	}
 	time.Sleep(time.Minute) // simulated time
 	if err := b.storage.Node("n1").Machine.Mount("/dev/drbd1000", "/mnt"); err != nil {
 		b.t.Fatal(err)
 	}
-	b.create(&corev1.PersistentVolume{}, `{metadata: {name: pv}, spec: {claimRef: {namespace: shop, name: data}, csi: {driver: linstor.csi.linbit.com, volumeHandle: `+name+`}}}`)
-	b.create(&storagev1.VolumeAttachment{}, `{metadata: {name: csi-1}, spec: {attacher: linstor.csi.linbit.com, nodeName: n1, source: {persistentVolumeName: pv}}}`)
+	b.create(&corev1.PersistentVolume{}, `{metadata: {name: pv}, spec: {claimRef: {namespace: shop, name: data}, `+
+		`csi: {driver: linstor.csi.linbit.com, volumeHandle: `+name+`}}}`)
+	b.create(&storagev1.VolumeAttachment{}, `{metadata: {name: csi-1}, spec: {attacher: linstor.csi.linbit.com, `+
+		`nodeName: n1, source: {persistentVolumeName: pv}}}`)
 	b.create(&corev1.Pod{}, `{metadata: {name: db-0, namespace: shop, uid: "1", ownerReferences: [{controller: true, kind: StatefulSet, name: db, apiVersion: apps/v1, uid: "2"}]},
 		spec: {nodeName: n1, containers: [], volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}, status: {phase: Running}}`)
 }
@@ -122,8 +145,15 @@ func (b *fixture) runAgent(node string) (stop func()) {
 		b.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(b.t.Context())
-	a := New(Config{Kube: kubetest.EnforceRBAC(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"), Storage: s, Log: slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})), Node: node, Timeout: 5 * time.Second, Resync: 15 * time.Second,
-		Pods: evict.Options{Grace: 10 * time.Second}})
+	a := New(Config{
+		Kube:    kubetest.EnforceRBAC(b.t, b.kube, "../../../deploy/base/ha-rbac.yaml"),
+		Storage: s,
+		Log:     slog.New(slog.NewTextHandler(b.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Node:    node,
+		Timeout: 5 * time.Second,
+		Resync:  15 * time.Second,
+		Pods:    evict.Options{Grace: 10 * time.Second},
+	})
 	done := make(chan struct{})
 	go func() { a.Run(ctx); close(done) }()
 	return func() { cancel(); <-done }
@@ -189,7 +219,8 @@ func TestNodeFails(t *testing.T) {
 			t.Errorf("the failed node has the taints %v", got)
 		}
 		// Kubernetes detaches the volume.
-		if err := b.kube.Delete(t.Context(), &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-1"}}); err != nil {
+		if err := b.kube.Delete(t.Context(),
+			&storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-1"}}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second) // simulated time

@@ -30,7 +30,8 @@ func (a *Agent) execute(ctx context.Context, n *corev1.Node, p evict.Plan) error
 	for _, s := range p.Skip {
 		if key := string(s.Pod.UID) + s.Reason; !a.reported[key] {
 			a.reported[key] = true
-			a.recordEvent(ctx, s.Pod, "EvictionSkipped", "node "+n.Name+" has lost access to a volume of this pod, but the pod is not evicted: "+s.Reason)
+			a.recordEvent(ctx, s.Pod, "EvictionSkipped",
+				"node "+n.Name+" has lost access to a volume of this pod, but the pod is not evicted: "+s.Reason)
 		}
 	}
 	if p.InProgress() && !a.cfg.NoTaints {
@@ -39,13 +40,16 @@ func (a *Agent) execute(ctx context.Context, n *corev1.Node, p evict.Plan) error
 			return err
 		}
 		if added {
-			a.recordEvent(ctx, n, "NodeStorageQuorumLost", "node "+a.cfg.Node+" can take over volumes that this node has lost; evicting their pods")
+			a.recordEvent(ctx, n, "NodeStorageQuorumLost",
+				"node "+a.cfg.Node+" can take over volumes that this node has lost; evicting their pods")
 		}
 	}
 	var errs []error
 	for _, d := range p.Delete {
-		a.cfg.Log.Info("evicting a pod that has lost its volume", "namespace", d.Pod.Namespace, "pod", d.Pod.Name, "node", n.Name, "grace", d.Grace)
-		a.recordEvent(ctx, d.Pod, "VolumeWithoutQuorum", "node "+n.Name+" has lost access to a volume of this pod, so the pod is restarted on another node")
+		a.cfg.Log.Info("evicting a pod that has lost its volume", "namespace", d.Pod.Namespace, "pod", d.Pod.Name,
+			"node", n.Name, "grace", d.Grace)
+		a.recordEvent(ctx, d.Pod, "VolumeWithoutQuorum",
+			"node "+n.Name+" has lost access to a volume of this pod, so the pod is restarted on another node")
 		err := a.cfg.Kube.Delete(ctx, d.Pod, client.GracePeriodSeconds(d.Grace), client.Preconditions{UID: &d.Pod.UID})
 		if client.IgnoreNotFound(err) != nil {
 			errs = append(errs, fmt.Errorf("cannot delete pod %s/%s: %w", d.Pod.Namespace, d.Pod.Name, err))
@@ -75,10 +79,16 @@ func (a *Agent) detach(ctx context.Context, names []string) error {
 // node's deleted pods immediately. The effect NoSchedule does not affect the node's other pods.
 func (a *Agent) setOutOfService(ctx context.Context, n *corev1.Node, enable bool) error {
 	if enable {
-		_, err := a.taint(ctx, n, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: taintOwner, Effect: corev1.TaintEffectNoSchedule})
+		_, err := a.taint(ctx, n, corev1.Taint{
+			Key:    corev1.TaintNodeOutOfService,
+			Value:  taintOwner,
+			Effect: corev1.TaintEffectNoSchedule,
+		})
 		return err
 	}
-	return a.untaint(ctx, n, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService && t.Value == taintOwner })
+	return a.untaint(ctx, n, func(t corev1.Taint) bool {
+		return t.Key == corev1.TaintNodeOutOfService && t.Value == taintOwner
+	})
 }
 
 func (a *Agent) taint(ctx context.Context, n *corev1.Node, t corev1.Taint) (added bool, err error) {
@@ -149,7 +159,7 @@ func (a *Agent) untaintSelf(ctx context.Context, local []v1.ResourceWithVolumes)
 		return fmt.Errorf("cannot get the taints of node %s: %w", a.cfg.Node, err)
 	}
 	isAgentTaint := func(t corev1.Taint) bool {
-		return t.Key == taintLostQuorum || t.Key == corev1.TaintNodeOutOfService && t.Value == taintOwner
+		return t.Key == taintLostQuorum || (t.Key == corev1.TaintNodeOutOfService && t.Value == taintOwner)
 	}
 	if slices.ContainsFunc(n.Spec.Taints, isAgentTaint) {
 		if err := a.untaint(ctx, n, isAgentTaint); err != nil {
@@ -168,8 +178,20 @@ func (a *Agent) recordEvent(ctx context.Context, obj client.Object, reason, mess
 	if obj.GetNamespace() != "" {
 		kind = "Pod"
 	}
-	err := kube.RecordEvent(ctx, a.cfg.Kube, kube.Event{Component: "holdfast-ha", Host: a.cfg.Node, Type: corev1.EventTypeWarning, Reason: reason, Message: message,
-		Object: corev1.ObjectReference{APIVersion: "v1", Kind: kind, Namespace: obj.GetNamespace(), Name: obj.GetName(), UID: obj.GetUID()}})
+	err := kube.RecordEvent(ctx, a.cfg.Kube, kube.Event{
+		Component: "holdfast-ha",
+		Host:      a.cfg.Node,
+		Type:      corev1.EventTypeWarning,
+		Reason:    reason,
+		Message:   message,
+		Object: corev1.ObjectReference{
+			APIVersion: "v1",
+			Kind:       kind,
+			Namespace:  obj.GetNamespace(),
+			Name:       obj.GetName(),
+			UID:        obj.GetUID(),
+		},
+	})
 	if err != nil {
 		a.cfg.Log.Warn("failed to record an event", "error", err)
 	}

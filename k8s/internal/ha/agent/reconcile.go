@@ -44,7 +44,9 @@ func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duratio
 	attached.Items = slices.DeleteFunc(attached.Items, func(v storagev1.VolumeAttachment) bool {
 		return candidates[v.Spec.NodeName] == nil || v.Spec.Source.PersistentVolumeName == nil
 	})
-	if !slices.ContainsFunc(attached.Items, func(v storagev1.VolumeAttachment) bool { return v.Spec.Attacher == handle.Driver }) {
+	if !slices.ContainsFunc(attached.Items, func(v storagev1.VolumeAttachment) bool {
+		return v.Spec.Attacher == handle.Driver
+	}) {
 		return next, a.clearOutOfService(ctx, candidates)
 	}
 	volumes := &corev1.PersistentVolumeList{}
@@ -62,7 +64,9 @@ func (a *Agent) Reconcile(ctx context.Context, now time.Time) (next time.Duratio
 // failoverCandidates returns, by lost node, the resources that the local node can take over and whose
 // connection has been down for at least the timeout. waiting is true if the timeout has not yet expired for
 // other connections.
-func (a *Agent) failoverCandidates(local []v1.ResourceWithVolumes, now time.Time) (candidates map[string][]string, waiting bool) {
+func (a *Agent) failoverCandidates(
+	local []v1.ResourceWithVolumes, now time.Time,
+) (candidates map[string][]string, waiting bool) {
 	candidates, disconnected := map[string][]string{}, map[link]time.Time{}
 	for i := range local {
 		r := &local[i].Resource
@@ -100,7 +104,9 @@ type attachment struct {
 func attachmentsOn(node string, attached []storagev1.VolumeAttachment, volumes []corev1.PersistentVolume) []attachment {
 	var out []attachment
 	for _, v := range attached {
-		i := slices.IndexFunc(volumes, func(p corev1.PersistentVolume) bool { return p.Name == *v.Spec.Source.PersistentVolumeName })
+		i := slices.IndexFunc(volumes, func(p corev1.PersistentVolume) bool {
+			return p.Name == *v.Spec.Source.PersistentVolumeName
+		})
 		if i < 0 || v.Spec.NodeName != node {
 			continue
 		}
@@ -120,7 +126,9 @@ func attachmentsOn(node string, attached []storagev1.VolumeAttachment, volumes [
 }
 
 // reconcileNode evicts the pods of one lost node, and returns the delay until the next pass.
-func (a *Agent) reconcileNode(ctx context.Context, now time.Time, name string, resources []string, attached []attachment) (next time.Duration, err error) {
+func (a *Agent) reconcileNode(
+	ctx context.Context, now time.Time, name string, resources []string, attached []attachment,
+) (next time.Duration, err error) {
 	n := &corev1.Node{}
 	if err := a.cfg.Kube.Get(ctx, client.ObjectKey{Name: name}, n); err != nil {
 		return a.cfg.Resync, client.IgnoreNotFound(err) // Kubernetes itself removes the pods of a deleted node
@@ -132,7 +140,9 @@ func (a *Agent) reconcileNode(ctx context.Context, now time.Time, name string, r
 	}
 	state.Reachable = online && isReady(n)
 	next = a.cfg.Resync
-	if slices.ContainsFunc(resources, func(r string) bool { return now.Sub(a.disconnectedSince[link{name, r}]) < settlePeriod }) {
+	if slices.ContainsFunc(resources, func(r string) bool {
+		return now.Sub(a.disconnectedSince[link{name, r}]) < settlePeriod
+	}) {
 		next = retryInterval // the nodes' reports may still be incomplete
 	}
 	if !slices.ContainsFunc(state.Volumes, func(v evict.Volume) bool { return v.Lost }) {
@@ -158,7 +168,9 @@ func isReady(n *corev1.Node) bool {
 
 // evaluateVolumes determines for each attached volume whether the node is fenced off from it. It also reports
 // whether the node's satellite is online.
-func (a *Agent) evaluateVolumes(ctx context.Context, node string, candidates []string, attached []attachment) (out []evict.Volume, online bool, err error) {
+func (a *Agent) evaluateVolumes(
+	ctx context.Context, node string, candidates []string, attached []attachment,
+) (out []evict.Volume, online bool, err error) {
 	var names []string
 	for _, v := range attached {
 		if v.resource != "" {
@@ -186,7 +198,11 @@ func (a *Agent) evaluateVolumes(ctx context.Context, node string, candidates []s
 	for _, v := range attached {
 		vol := evict.Volume{Attachment: v.name, Claim: v.claim, Shared: v.shared}
 		if v.resource != "" {
-			err := fence.State{Replicas: replicas[v.resource], Quorum: quorum[v.resource], NodeOnline: online}.CheckFenced(node, a.cfg.Node)
+			err := fence.State{
+				Replicas:   replicas[v.resource],
+				Quorum:     quorum[v.resource],
+				NodeOnline: online,
+			}.CheckFenced(node, a.cfg.Node)
 			vol.Lost = err == nil && slices.Contains(candidates, v.resource)
 			if err != nil {
 				vol.Reason = err.Error()

@@ -131,7 +131,10 @@ func podClaims(pod *corev1.Pod) map[types.NamespacedName]bool {
 	for _, v := range pod.Spec.Volumes {
 		switch {
 		case v.PersistentVolumeClaim != nil:
-			out[types.NamespacedName{Namespace: pod.Namespace, Name: v.PersistentVolumeClaim.ClaimName}] = v.PersistentVolumeClaim.ReadOnly
+			out[types.NamespacedName{
+				Namespace: pod.Namespace,
+				Name:      v.PersistentVolumeClaim.ClaimName,
+			}] = v.PersistentVolumeClaim.ReadOnly
 		case v.Ephemeral != nil:
 			out[types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name + "-" + v.Name}] = false
 		}

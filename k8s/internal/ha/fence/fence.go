@@ -32,7 +32,8 @@ func (f State) CheckFenced(node, next string) error {
 	case successor == nil || drbdLayer(successor) == nil:
 		return errors.New("it is not replicated")
 	case f.Quorum != "majority" && f.Quorum != "all":
-		return fmt.Errorf("it has no quorum, so node %s may still write to it; add a third replica, diskful or diskless, to enable quorum", node)
+		return fmt.Errorf("it has no quorum, so node %s may still write to it; add a third replica, "+
+			"diskful or diskless, to enable quorum", node)
 	case f.NodeOnline && !lostQuorum(lost):
 		// The node may just be starting to attach the volume.
 		return fmt.Errorf("node %s is online and does not report that it has lost quorum", node)

@@ -50,7 +50,8 @@ func EnforceRBAC(tb TB, c client.WithWatch, manifest string) client.WithWatch {
 		d.rules = append(d.rules, role.Rules...)
 	}
 	return interceptor.NewClient(c, interceptor.Funcs{
-		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object,
+			opts ...client.GetOption) error {
 			if err := d.authorize("get", o); err != nil {
 				return err
 			}
@@ -80,7 +81,8 @@ func EnforceRBAC(tb TB, c client.WithWatch, manifest string) client.WithWatch {
 			}
 			return c.Update(ctx, o, opts...)
 		},
-		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
+		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch,
+			opts ...client.PatchOption) error {
 			if err := d.authorize("patch", o); err != nil {
 				return err
 			}
@@ -97,7 +99,8 @@ func (d *authorizer) authorize(verb string, o runtime.Object) error {
 	kind.Kind = strings.TrimSuffix(kind.Kind, "List")
 	gvr, _ := meta.UnsafeGuessKindToResource(kind)
 	for _, r := range d.rules {
-		if slices.Contains(r.APIGroups, gvr.Group) && slices.Contains(r.Resources, gvr.Resource) && slices.Contains(r.Verbs, verb) {
+		if slices.Contains(r.APIGroups, gvr.Group) && slices.Contains(r.Resources, gvr.Resource) &&
+			slices.Contains(r.Verbs, verb) {
 			return nil
 		}
 	}

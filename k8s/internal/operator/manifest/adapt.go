@@ -20,7 +20,8 @@ func adaptPod(u *unstructured.Unstructured) {
 // foldRegistrar handles patches of the registrar sidecar, such as the one for k0s. The driver registers
 // itself, so the kubelet registration path is moved to the driver and the sidecar is dropped.
 func foldRegistrar(pod object) {
-	registrar, driver := findByName(pod["containers"], "csi-node-driver-registrar"), findByName(pod["containers"], "linstor-csi")
+	registrar, driver := findByName(pod["containers"], "csi-node-driver-registrar"), findByName(pod["containers"],
+		"linstor-csi")
 	if registrar == nil || driver == nil || registrar["image"] != nil {
 		return
 	}

@@ -37,7 +37,8 @@ func TestPiraeusClusterPatches(t *testing.T) {
 			"- --registration-dir=/registration\n        - --kubelet-registration-path=/k0s/csi.sock\n"},
 		"MicroK8s": {`{csiNode: {podTemplate: {spec: {containers: [{name: linstor-csi, volumeMounts: [
   {name: publish-dir, mountPath: /var/lib/kubelet, $patch: delete}, {name: publish-dir, mountPath: /var/snap/kubelet}]}]}}}}`, "mountPath: /var/snap/kubelet"},
-		"Cozystack": {`{patches: [{target: {kind: Deployment, name: linstor-controller}, patch: "- {op: add, path: /metadata/annotations/reload~1auto, value: x}"}]}`,
+		"Cozystack": {`{patches: [{target: {kind: Deployment, name: linstor-controller}, patch: "- {op: add, path: ` +
+			`/metadata/annotations/reload~1auto, value: x}"}]}`,
 			"reload/auto: x"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +61,8 @@ func TestTalosPatch(t *testing.T) {
 	s.Patches = []v1.Patch{patch}
 	all, err := Satellite(testSettings(), "n1", s, nil)
 	got := toYAML(t, all, err)
-	for _, removed := range []string{"drbd-module-loader", "drbd-shutdown-guard", "/lib/modules", "usr-src", "path: /etc/lvm"} {
+	for _, removed := range []string{"drbd-module-loader", "drbd-shutdown-guard", "/lib/modules", "usr-src",
+		"path: /etc/lvm"} {
 		if strings.Contains(got, removed) {
 			t.Errorf("unexpected %q in\n%s", removed, got)
 		}
@@ -85,7 +87,8 @@ func TestLoaderByOperatingSystem(t *testing.T) {
 		all, err := Satellite(node, "n1", s, nil)
 		got := toYAML(t, all, err)
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "/usr/src") != (tt.how == "compile") {
-			t.Errorf("%s with %s: want %s, and the kernel headers only for a compiler, in\n%s", tt.osImage, tt.how, tt.want, got)
+			t.Errorf("%s with %s: want %s, and the kernel headers only for a compiler, in\n%s",
+				tt.osImage, tt.how, tt.want, got)
 		}
 		checkPods(t, all)
 	}
@@ -99,7 +102,8 @@ func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 		}
 		for _, u := range all {
 			got := toYAML(t, []*unstructured.Unstructured{u}, nil)
-			if strings.Contains(got, "- secrets") || u.GetName() != "linstor-controller" && strings.Contains(got, "linstor-api-token") {
+			if strings.Contains(got, "- secrets") ||
+				(u.GetName() != "linstor-controller" && strings.Contains(got, "linstor-api-token")) {
 				t.Errorf("%s: %s %s can read the administrator's token", cluster, u.GetKind(), u.GetName())
 			}
 		}
@@ -108,8 +112,12 @@ func TestOnlyTheControllerHasTheAdministratorsToken(t *testing.T) {
 
 func TestMisspelledLoaderMode(t *testing.T) {
 	s := &v1.LinstorSatelliteSpec{}
-	s.Patches = []v1.Patch{templatePatch("DaemonSet", satellite, []byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: complie}]}]}}`))}
-	if _, err := Satellite(testSettings(), "n1", s, nil); err == nil || !strings.Contains(err.Error(), "LB_HOW=complie") {
+	s.Patches = []v1.Patch{
+		templatePatch("DaemonSet", satellite,
+			[]byte(`{spec: {initContainers: [{name: drbd-module-loader, env: [{name: LB_HOW, value: complie}]}]}}`)),
+	}
+	if _, err := Satellite(testSettings(), "n1", s, nil); err == nil ||
+		!strings.Contains(err.Error(), "LB_HOW=complie") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -24,7 +24,9 @@ type rendered struct {
 
 // Get returns copies of an owner's objects, and calls render if they are not cached. settings must contain
 // everything that render depends on.
-func (c *Cache) Get(owner string, settings any, render func() ([]*unstructured.Unstructured, error)) ([]*unstructured.Unstructured, error) {
+func (c *Cache) Get(
+	owner string, settings any, render func() ([]*unstructured.Unstructured, error),
+) ([]*unstructured.Unstructured, error) {
 	text, err := json.Marshal(settings)
 	if err != nil {
 		return nil, fmt.Errorf("cannot hash the settings of %s: %w", owner, err)

@@ -31,11 +31,51 @@ type component struct {
 func components(c *v1.LinstorClusterSpec) []component {
 	tls := cmp.Or(c.APITLS, &v1.APITLS{})
 	return []component{
-		{files: []string{"controller.yaml", "controller-rbac.yaml"}, kind: "Deployment", name: "linstor-controller", container: "linstor-controller", secret: cmp.Or(tls.APISecretName, "linstor-api-tls"), settings: c.Controller, disabled: c.ExternalController != nil},
-		{files: []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"}, kind: "Deployment", name: "linstor-csi-controller", container: "linstor-csi", secret: cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"), settings: c.CSIController, token: ProvisionerTokenSecret},
-		{files: []string{"csi-node.yaml"}, kind: "DaemonSet", name: "linstor-csi-node", container: "linstor-csi", secret: cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"), settings: c.CSINode, token: NodeTokenSecret},
-		{files: []string{"ha.yaml", "ha-rbac.yaml"}, kind: "DaemonSet", name: "ha-controller", container: "ha-controller", secret: cmp.Or(tls.ClientSecretName, ClientSecret), settings: c.HighAvailabilityController, token: NodeTokenSecret},
-		{files: []string{"affinity.yaml", "affinity-rbac.yaml"}, kind: "Deployment", name: "linstor-affinity-controller", container: "linstor-affinity-controller", secret: cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"), settings: c.AffinityController, token: AffinityTokenSecret},
+		{
+			files:     []string{"controller.yaml", "controller-rbac.yaml"},
+			kind:      "Deployment",
+			name:      "linstor-controller",
+			container: "linstor-controller",
+			secret:    cmp.Or(tls.APISecretName, "linstor-api-tls"),
+			settings:  c.Controller,
+			disabled:  c.ExternalController != nil,
+		},
+		{
+			files:     []string{"csi-driver.yaml", "csi-controller.yaml", "csi-controller-rbac.yaml"},
+			kind:      "Deployment",
+			name:      "linstor-csi-controller",
+			container: "linstor-csi",
+			secret:    cmp.Or(tls.CSIControllerSecretName, "linstor-csi-controller-tls"),
+			settings:  c.CSIController,
+			token:     ProvisionerTokenSecret,
+		},
+		{
+			files:     []string{"csi-node.yaml"},
+			kind:      "DaemonSet",
+			name:      "linstor-csi-node",
+			container: "linstor-csi",
+			secret:    cmp.Or(tls.CSINodeSecretName, "linstor-csi-node-tls"),
+			settings:  c.CSINode,
+			token:     NodeTokenSecret,
+		},
+		{
+			files:     []string{"ha.yaml", "ha-rbac.yaml"},
+			kind:      "DaemonSet",
+			name:      "ha-controller",
+			container: "ha-controller",
+			secret:    cmp.Or(tls.ClientSecretName, ClientSecret),
+			settings:  c.HighAvailabilityController,
+			token:     NodeTokenSecret,
+		},
+		{
+			files:     []string{"affinity.yaml", "affinity-rbac.yaml"},
+			kind:      "Deployment",
+			name:      "linstor-affinity-controller",
+			container: "linstor-affinity-controller",
+			secret:    cmp.Or(tls.AffinityControllerSecretName, "linstor-affinity-controller-tls"),
+			settings:  c.AffinityController,
+			token:     AffinityTokenSecret,
+		},
 		{files: []string{"nfs-server.yaml"}, kind: "DaemonSet", name: nfsServer, settings: c.NFSServer},
 	}
 }
@@ -82,7 +122,8 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 	var patches []v1.Patch
 	if s.LocalDatabase && c.ExternalController == nil {
 		if c.Controller != nil && c.Controller.Replicas != nil && *c.Controller.Replicas > 1 {
-			return nil, errors.New("field controller.replicas: the database is on the disk of one node, so only one controller can use it; remove the field")
+			return nil, errors.New("field controller.replicas: the database is on the disk of one node, " +
+				"so only one controller can use it; remove the field")
 		}
 		patches = append(patches, v1.Patch{Patch: localDatabasePatch})
 	}
@@ -97,7 +138,11 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 		}
 		patches = append(patches, extra...)
 		if p.name == "linstor-csi-controller" && isEnabled(c.NFSServer) {
-			patch, err := podPatch(p.kind, p.name, podSpec{Containers: []container{{Name: p.container, Env: []corev1.EnvVar{{Name: "NFS_SERVICE_NAMESPACE", Value: s.Namespace}}}}})
+			patch, err := podPatch(p.kind, p.name,
+				podSpec{Containers: []container{{
+					Name: p.container,
+					Env:  []corev1.EnvVar{{Name: "NFS_SERVICE_NAMESPACE", Value: s.Namespace}},
+				}}})
 			if err != nil {
 				return nil, err
 			}
@@ -120,7 +165,8 @@ func Cluster(s Settings, c *v1.LinstorClusterSpec) ([]*unstructured.Unstructured
 	}
 	out, err := render(s, append(files, policies...), slices.Concat(patches, policyPatches, c.Patches))
 	if t := c.InternalTLS; t != nil && t.CertManager != nil && c.ExternalController == nil {
-		out = append(out, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, controllerLinkSecret), []any{"client auth"}, "linstor-controller"))
+		out = append(out, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, controllerLinkSecret),
+			[]any{"client auth"}, "linstor-controller"))
 	}
 	return append(out, apiCertificateRequests(s, c)...), err
 }
@@ -136,7 +182,12 @@ func (p component) snapshotPatches(secrets []string) ([]v1.Patch, error) {
 	if len(secrets) == 0 {
 		return out, nil // a rule without names would match all secrets
 	}
-	rule := object{"apiGroups": []string{""}, "resources": []string{"secrets"}, "verbs": []string{"get"}, "resourceNames": secrets}
+	rule := object{
+		"apiGroups":     []string{""},
+		"resources":     []string{"secrets"},
+		"verbs":         []string{"get"},
+		"resourceNames": secrets,
+	}
 	grant, err := json.Marshal([]object{{"op": "add", "path": "/rules/-", "value": rule}})
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the rule for snapshot secrets: %w", err)
@@ -150,7 +201,11 @@ func isEnabled(c *v1.Component) bool { return c == nil || c.Enabled == nil || *c
 func (p component) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 	var out []v1.Patch
 	if p.kind == "DaemonSet" {
-		patch, err := podPatch(p.kind, p.name, podSpec{NodeSelector: c.NodeSelector, Affinity: requiredAffinity(c.NodeAffinity), Tolerations: withDefaultTolerations(c.Tolerations)})
+		patch, err := podPatch(p.kind, p.name, podSpec{
+			NodeSelector: c.NodeSelector,
+			Affinity:     requiredAffinity(c.NodeAffinity),
+			Tolerations:  withDefaultTolerations(c.Tolerations),
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -176,15 +231,21 @@ func (p component) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 		out = append(out, patch)
 	}
 	if HasUserCertificates(c.InternalTLS) && p.name == "linstor-controller" {
-		patch, err := podPatch(p.kind, p.name, linkTLSPod(p.container, "SATELLITES", controllerLinkSecret, c.InternalTLS))
+		patch, err := podPatch(p.kind, p.name,
+			linkTLSPod(p.container, "SATELLITES", controllerLinkSecret, c.InternalTLS))
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, patch)
 	}
 	if c.LinstorPassphraseSecret != "" && p.name == "linstor-controller" {
-		env := []corev1.EnvVar{{Name: "MASTER_PASSPHRASE", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
-			LocalObjectReference: corev1.LocalObjectReference{Name: c.LinstorPassphraseSecret}, Key: "MASTER_PASSPHRASE"}}}}
+		env := []corev1.EnvVar{{
+			Name: "MASTER_PASSPHRASE",
+			ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
+				LocalObjectReference: corev1.LocalObjectReference{Name: c.LinstorPassphraseSecret},
+				Key:                  "MASTER_PASSPHRASE",
+			}},
+		}}
 		patch, err := podPatch(p.kind, p.name, podSpec{Containers: []container{{Name: p.container, Env: env}}})
 		if err != nil {
 			return nil, err
@@ -192,7 +253,10 @@ func (p component) patches(c *v1.LinstorClusterSpec) ([]v1.Patch, error) {
 		out = append(out, patch)
 	}
 	if p.settings != nil && p.settings.Replicas != nil && p.kind == "Deployment" {
-		out = append(out, v1.Patch{Patch: fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":%q},"spec":{"replicas":%d}}`, p.name, *p.settings.Replicas)})
+		out = append(out, v1.Patch{
+			Patch: fmt.Sprintf(`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":%q},`+
+				`"spec":{"replicas":%d}}`, p.name, *p.settings.Replicas),
+		})
 	}
 	if p.settings != nil && p.settings.PodTemplate != nil {
 		out = append(out, templatePatch(p.kind, p.name, p.settings.PodTemplate.Raw))
@@ -224,8 +288,13 @@ func withDefaultTolerations(extra []corev1.Toleration) []corev1.Toleration {
 		return nil
 	}
 	out := slices.Clone(extra)
-	for _, key := range []string{"drbd.linbit.com/lost-quorum", "drbd.linbit.com/force-io-error", corev1.TaintNodeOutOfService} {
-		out = append(out, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule})
+	for _, key := range []string{"drbd.linbit.com/lost-quorum", "drbd.linbit.com/force-io-error",
+		corev1.TaintNodeOutOfService} {
+		out = append(out, corev1.Toleration{
+			Key:      key,
+			Operator: corev1.TolerationOpExists,
+			Effect:   corev1.TaintEffectNoSchedule,
+		})
 	}
 	return out
 }
@@ -246,5 +315,8 @@ func podPatch(kind, name string, pod podSpec) (v1.Patch, error) {
 }
 
 func templatePatch(kind, name string, pod []byte) v1.Patch {
-	return v1.Patch{Patch: fmt.Sprintf(`{"apiVersion":"apps/v1","kind":%q,"metadata":{"name":%q},"spec":{"template":%s}}`, kind, name, pod)}
+	return v1.Patch{
+		Patch: fmt.Sprintf(`{"apiVersion":"apps/v1","kind":%q,"metadata":{"name":%q},"spec":{"template":%s}}`,
+			kind, name, pod),
+	}
 }

@@ -20,7 +20,8 @@ const (
 // replaced by the loader for the node's operating system if LB_HOW requests a compiled module.
 func imageFor(container object, osImage string) string {
 	image, _ := container["image"].(string)
-	if isLoader(container) && image == "holdfast-satellite:dev" && findByName(container["env"], "LB_HOW")["value"] == "compile" {
+	if isLoader(container) && image == "holdfast-satellite:dev" &&
+		findByName(container["env"], "LB_HOW")["value"] == "compile" {
 		return loaderPrefix + distribution(osImage) + ":" + loaderVersion
 	}
 	return image
@@ -29,10 +30,12 @@ func imageFor(container object, osImage string) string {
 // checkLoader rejects a value of LB_HOW that Holdfast's module loader would ignore.
 func checkLoader(container object, image string) error {
 	how, _ := findByName(container["env"], "LB_HOW")["value"].(string)
-	if !isLoader(container) || !strings.Contains(image, "holdfast-satellite") || slices.Contains([]string{"", "shipped_modules", "deps_only"}, how) {
+	if !isLoader(container) || !strings.Contains(image, "holdfast-satellite") ||
+		slices.Contains([]string{"", "shipped_modules", "deps_only"}, how) {
 		return nil
 	}
-	return fmt.Errorf("container drbd-module-loader: the image %s does not support LB_HOW=%s; use deps_only, or compile without an image", image, how)
+	return fmt.Errorf("container drbd-module-loader: the image %s does not support LB_HOW=%s; use deps_only, "+
+		"or compile without an image", image, how)
 }
 
 // distribution returns the distribution whose compiler matches the kernel of an operating system.
@@ -66,7 +69,10 @@ func adaptForeignLoader(u *unstructured.Unstructured, container object, image st
 	}
 	delete(container, "command")
 	mounts, _ := container["volumeMounts"].([]any)
-	if slices.ContainsFunc(mounts, func(m any) bool { mount, _ := m.(object); return mount["mountPath"] == "/usr/src" }) {
+	if slices.ContainsFunc(mounts, func(m any) bool {
+		mount, _ := m.(object)
+		return mount["mountPath"] == "/usr/src"
+	}) {
 		return nil
 	}
 	container["volumeMounts"] = append(mounts, object{"name": "usr-src", "mountPath": "/usr/src", "readOnly": true})

@@ -68,16 +68,30 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 			return nil, fmt.Errorf("cannot read manifest %s: %w", f, err)
 		}
 	}
-	k := types.Kustomization{Namespace: s.Namespace, Resources: files,
-		Labels: []types.Label{{IncludeTemplates: true, Pairs: map[string]string{"app.kubernetes.io/name": "piraeus-datastore"}},
-			{Pairs: map[string]string{"app.kubernetes.io/managed-by": "piraeus-operator", "app.kubernetes.io/instance": s.Instance}}}}
+	k := types.Kustomization{
+		Namespace: s.Namespace,
+		Resources: files,
+		Labels: []types.Label{{
+			IncludeTemplates: true,
+			Pairs:            map[string]string{"app.kubernetes.io/name": "piraeus-datastore"},
+		},
+			{Pairs: map[string]string{
+				"app.kubernetes.io/managed-by": "piraeus-operator",
+				"app.kubernetes.io/instance":   s.Instance,
+			}}},
+	}
 	k.APIVersion, k.Kind = types.KustomizationVersion, types.KustomizationKind
 	// The first patch adds this label to the pods, so that later patches can change it.
-	instance := templatePatch("Deployment", "any", fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
+	instance := templatePatch("Deployment", "any",
+		fmt.Appendf(nil, `{"metadata":{"labels":{"app.kubernetes.io/instance":%q}}}`, s.Instance))
 	instance.Target = &v1.Selector{Group: "apps"}
 	// Users' JSON patches also expect the workloads to have annotations.
-	release := v1.Patch{Target: instance.Target, Patch: fmt.Sprintf(
-		`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"any","annotations":{%q:%q}}}`, ReleaseAnnotation, s.Operator.Image)}
+	release := v1.Patch{
+		Target: instance.Target,
+		Patch: fmt.Sprintf(
+			`{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"any","annotations":{%q:%q}}}`,
+			ReleaseAnnotation, s.Operator.Image),
+	}
 	for _, p := range append([]v1.Patch{instance, release}, patches...) {
 		k.Patches = append(k.Patches, toKustomizePatch(p))
 	}
@@ -112,7 +126,13 @@ func render(s Settings, files []string, patches []v1.Patch) ([]*unstructured.Uns
 }
 
 func toKustomizePatch(p v1.Patch) types.Patch {
-	out := types.Patch{Patch: p.Patch, Options: &types.PatchArgs{AllowNameChange: p.Options["allowNameChange"], AllowKindChange: p.Options["allowKindChange"]}}
+	out := types.Patch{
+		Patch: p.Patch,
+		Options: &types.PatchArgs{
+			AllowNameChange: p.Options["allowNameChange"],
+			AllowKindChange: p.Options["allowKindChange"],
+		},
+	}
 	if t := p.Target; t != nil {
 		out.Target = &types.Selector{AnnotationSelector: t.AnnotationSelector, LabelSelector: t.LabelSelector}
 		out.Target.Group, out.Target.Version, out.Target.Kind = t.Group, t.Version, t.Kind
@@ -164,7 +184,8 @@ func setImages(s Settings, u *unstructured.Unstructured) error {
 func (s Settings) image(name string) string {
 	short, _, _ := strings.Cut(name[strings.LastIndex(name, "/")+1:], ":")
 	operatorImage, _, _ := strings.Cut(s.Operator.Image, "@") // a digest applies only to the operator's image
-	if i := strings.LastIndex(operatorImage, "holdfast-operator"); i >= 0 && name == short+":dev" && strings.HasPrefix(short, "holdfast-") {
+	if i := strings.LastIndex(operatorImage, "holdfast-operator"); i >= 0 && name == short+":dev" &&
+		strings.HasPrefix(short, "holdfast-") {
 		name = operatorImage[:i] + short + strings.TrimPrefix(operatorImage[i:], "holdfast-operator")
 	}
 	if override, ok := s.Images[short]; ok {

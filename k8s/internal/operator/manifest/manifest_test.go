@@ -13,7 +13,11 @@ import (
 )
 
 func testSettings() Settings {
-	return Settings{Namespace: "ns", Instance: "linstorcluster", Images: map[string]string{"holdfast-csi": "localhost/holdfast-csi:1"}}
+	return Settings{
+		Namespace: "ns",
+		Instance:  "linstorcluster",
+		Images:    map[string]string{"holdfast-csi": "localhost/holdfast-csi:1"},
+	}
 }
 
 func toYAML(t *testing.T, all []*unstructured.Unstructured, err error) string {
@@ -48,19 +52,42 @@ func TestCluster(t *testing.T) {
 		spec       string
 		has, omits []string
 	}{
-		"all":                 {`{}`, []string{"name: linstor-controller\n", "name: linstor-csi-controller\n", "name: linstor-csi-node\n", "name: ha-controller\n", "name: linstor-affinity-controller\n", "localhost/holdfast-csi:1", "namespace: ns", "kind: CSIDriver"}, []string{"namespace: holdfast"}},
-		"external controller": {`{externalController: {url: "http://a:3370"}}`, []string{"value: http://a:3370"}, []string{"image: holdfast-controller", "http://linstor-controller"}},
-		"tolerations":         {`{tolerations: [{key: team, operator: Exists}]}`, []string{"key: team", "key: drbd.linbit.com/lost-quorum"}, nil},
-		"disabled component":  {`{csiNode: {enabled: false}}`, nil, []string{"name: linstor-csi-node"}},
-		"pod template":        {`{csiNode: {podTemplate: {spec: {containers: [{name: linstor-csi, resources: {limits: {memory: 50Mi}}}]}}}}`, []string{"memory: 50Mi"}, nil},
-		"patch":               {`{patches: [{target: {kind: Deployment, name: linstor-controller}, patch: "- {op: add, path: /metadata/annotations, value: {a: b}}"}]}`, []string{"a: b"}, nil},
-		"repository":          {`{repository: registry.example/x}`, []string{"registry.example/x/holdfast-controller:dev", "registry.example/x/csi-attacher:"}, []string{"registry.k8s.io"}},
-		"passphrase":          {`{linstorPassphraseSecret: words}`, []string{"key: MASTER_PASSPHRASE"}, nil},
-		"certificates":        {`{apiTLS: {apiSecretName: mine}}`, []string{"name: mine", "value: https://linstor-controller:3371", "name: linstor-csi-node-tls", "name: HOLDFAST_HTTPS_CA", "name: linstor-client-config"}, []string{"kind: Certificate"}},
-		"cert-manager":        {`{apiTLS: {certManager: {name: ca}, caReference: {name: trust, kind: ConfigMap}}}`, []string{"kind: Certificate", "- linstor-controller.ns.svc", "secretName: linstor-affinity-controller-tls", "name: trust"}, nil},
-		"database server": {`{controller: {podTemplate: {spec: {containers: [{name: linstor-controller, env: [{name: HOLDFAST_DB_CONNECTION_URL, value: 'etcd://x'}]}]}}}}`,
+		"all": {
+			`{}`, []string{"name: linstor-controller\n", "name: linstor-csi-controller\n", "name: linstor-csi-node\n",
+				"name: ha-controller\n", "name: linstor-affinity-controller\n", "localhost/holdfast-csi:1",
+				"namespace: ns", "kind: CSIDriver"}, []string{"namespace: holdfast"},
+		},
+		"external controller": {`{externalController: {url: "http://a:3370"}}`, []string{"value: http://a:3370"},
+			[]string{"image: holdfast-controller", "http://linstor-controller"}},
+		"tolerations": {`{tolerations: [{key: team, operator: Exists}]}`,
+			[]string{"key: team", "key: drbd.linbit.com/lost-quorum"}, nil},
+		"disabled component": {`{csiNode: {enabled: false}}`, nil, []string{"name: linstor-csi-node"}},
+		"pod template": {
+			`{csiNode: {podTemplate: {spec: {containers: [{name: linstor-csi, resources: {limits: {memory: ` +
+				`50Mi}}}]}}}}`, []string{"memory: 50Mi"}, nil,
+		},
+		"patch": {
+			`{patches: [{target: {kind: Deployment, name: linstor-controller}, patch: "- {op: add, path: ` +
+				`/metadata/annotations, value: {a: b}}"}]}`, []string{"a: b"}, nil,
+		},
+		"repository": {
+			`{repository: registry.example/x}`, []string{"registry.example/x/holdfast-controller:dev",
+				"registry.example/x/csi-attacher:"}, []string{"registry.k8s.io"},
+		},
+		"passphrase": {`{linstorPassphraseSecret: words}`, []string{"key: MASTER_PASSPHRASE"}, nil},
+		"certificates": {
+			`{apiTLS: {apiSecretName: mine}}`,
+			[]string{"name: mine", "value: https://linstor-controller:3371", "name: linstor-csi-node-tls",
+				"name: HOLDFAST_HTTPS_CA", "name: linstor-client-config"}, []string{"kind: Certificate"},
+		},
+		"cert-manager": {`{apiTLS: {certManager: {name: ca}, caReference: {name: trust, kind: ConfigMap}}}`,
+			[]string{"kind: Certificate", "- linstor-controller.ns.svc", "secretName: linstor-affinity-controller-tls",
+				"name: trust"}, nil},
+		"database server": {`{controller: {podTemplate: {spec: {containers: [{name: linstor-controller, env: [{name: ` +
+			`HOLDFAST_DB_CONNECTION_URL, value: 'etcd://x'}]}]}}}}`,
 			[]string{"value: etcd://x"}, []string{"holdfast.storage/controller", "value: k8s"}},
-		"link certificate":     {`{internalTLS: {certManager: {name: ca}}}`, []string{"name: HOLDFAST_SATELLITES_CA", "name: linstor-controller-internal-tls", "- client auth"}, nil},
+		"link certificate": {`{internalTLS: {certManager: {name: ca}}}`,
+			[]string{"name: HOLDFAST_SATELLITES_CA", "name: linstor-controller-internal-tls", "- client auth"}, nil},
 		"default internal TLS": {`{internalTLS: {}}`, nil, []string{"HOLDFAST_SATELLITES_CA"}},
 		"nodes":                {`{nodeSelector: {disk: fast}}`, []string{"disk: fast"}, nil},
 	} {
@@ -85,7 +112,11 @@ func TestLocalDatabase(t *testing.T) {
 	s.LocalDatabase = true
 	all, err := Cluster(s, parseSpec(t, `{}`))
 	got := toYAML(t, all, err)
-	for want, present := range map[string]bool{`holdfast.storage/controller: "true"`: true, "path: /var/lib/holdfast\n": true, "HOLDFAST_DB_CONNECTION_URL": false} {
+	for want, present := range map[string]bool{
+		`holdfast.storage/controller: "true"`: true,
+		"path: /var/lib/holdfast\n":           true,
+		"HOLDFAST_DB_CONNECTION_URL":          false,
+	} {
 		if strings.Contains(got, want) != present {
 			t.Errorf("%q is present: %v\n%s", want, !present, got)
 		}
@@ -97,7 +128,8 @@ func TestLocalDatabase(t *testing.T) {
 func TestOnlyNodesReachNFSServers(t *testing.T) {
 	s := testSettings()
 	s.NodeSources = []string{"10.0.0.1/32", "fd00::/127"}
-	const policy, address, cilium, openShift = "kind: NetworkPolicy", "cidr: fd00::/127", "- remote-node", "openshift.io/host-network"
+	const policy, address, cilium, openShift = "kind: NetworkPolicy", "cidr: fd00::/127", "- remote-node",
+		"openshift.io/host-network"
 	for _, tt := range []struct {
 		network Network
 		spec    string
@@ -108,7 +140,10 @@ func TestOnlyNodesReachNFSServers(t *testing.T) {
 		{Cilium, `{}`, []string{policy, address, cilium}},
 		{OpenShift, `{}`, []string{policy, address, openShift}},
 		{ManagedCilium, `{}`, nil},
-		{Cilium, `{patches: [{target: {name: linstor-csi-nfs-nodes-only}, patch: "{$patch: delete, kind: any, metadata: {name: any}}"}]}`, nil},
+		{
+			Cilium, `{patches: [{target: {name: linstor-csi-nfs-nodes-only}, patch: "{$patch: delete, kind: any, ` +
+				`metadata: {name: any}}"}]}`, nil,
+		},
 	} {
 		s.Network = tt.network
 		all, err := Cluster(s, parseSpec(t, tt.spec))
@@ -125,7 +160,8 @@ func TestSnapshots(t *testing.T) {
 	s := testSettings()
 	s.Snapshots = true
 	all, err := Cluster(s, parseSpec(t, `{}`))
-	if got := toYAML(t, all, err); !strings.Contains(got, "name: csi-snapshotter") || strings.Contains(got, "namespace: holdfast") {
+	if got := toYAML(t, all, err); !strings.Contains(got, "name: csi-snapshotter") ||
+		strings.Contains(got, "namespace: holdfast") {
 		t.Errorf("unexpected objects:\n%s", got)
 	}
 }
@@ -144,7 +180,8 @@ func TestSnapshotSecrets(t *testing.T) {
 		for _, u := range all {
 			rules, _ := u.Object["rules"].([]any)
 			for _, r := range rules {
-				if rule := r.(object); u.GetKind() == "ClusterRole" && strings.Contains(fmt.Sprint(rule["resources"]), "secrets") {
+				if rule := r.(object); u.GetKind() == "ClusterRole" && strings.Contains(fmt.Sprint(rule["resources"]),
+					"secrets") {
 					granted = append(granted, rule["resourceNames"])
 				}
 			}
@@ -156,7 +193,8 @@ func TestSnapshotSecrets(t *testing.T) {
 }
 
 func TestBadPatch(t *testing.T) {
-	_, err := Cluster(testSettings(), parseSpec(t, `{patches: [{patch: "{apiVersion: v1, kind: Pod, metadata: {name: none}}"}]}`))
+	_, err := Cluster(testSettings(),
+		parseSpec(t, `{patches: [{patch: "{apiVersion: v1, kind: Pod, metadata: {name: none}}"}]}`))
 	if err == nil || !strings.Contains(err.Error(), "none") {
 		t.Errorf("patching a missing object returned %v", err)
 	}
@@ -216,7 +254,8 @@ patch: |
 		}
 		all, err := Satellite(testSettings(), "n1", s, []string{"/pools/a"})
 		got := toYAML(t, all, err)
-		for _, w := range []string{tt.has, "name: linstor-satellite.n1\n", "path: /pools/a", "mountPath: /pools/a", "hostNetwork: true"} {
+		for _, w := range []string{tt.has, "name: linstor-satellite.n1\n", "path: /pools/a", "mountPath: /pools/a",
+			"hostNetwork: true"} {
 			if !strings.Contains(got, w) {
 				t.Errorf("%s: %q is missing from\n%s", name, w, got)
 			}

@@ -40,7 +40,9 @@ func nfsPolicies(s Settings) (files []string, patches []v1.Patch, err error) {
 		admit(object{"ipBlock": object{"cidr": prefix}})
 	}
 	if s.Network == OpenShift { // elsewhere the label is not special, and a tenant's namespace could carry it
-		admit(object{"namespaceSelector": object{"matchLabels": object{"policy-group.network.openshift.io/host-network": ""}}})
+		admit(object{
+			"namespaceSelector": object{"matchLabels": object{"policy-group.network.openshift.io/host-network": ""}},
+		})
 	}
 	if len(steps) == 0 {
 		return files, nil, nil

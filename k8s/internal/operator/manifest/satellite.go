@@ -18,17 +18,30 @@ const satellite = "linstor-satellite"
 
 // Satellite renders the objects of one node's satellite. directories lists the directories of its file pools,
 // which are created if they do not exist.
-func Satellite(s Settings, node string, spec *v1.LinstorSatelliteSpec, directories []string) ([]*unstructured.Unstructured, error) {
-	pod := podSpec{Affinity: requiredAffinity(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: []corev1.NodeSelectorRequirement{
-		{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}}}),
+func Satellite(
+	s Settings, node string, spec *v1.LinstorSatelliteSpec, directories []string,
+) ([]*unstructured.Unstructured, error) {
+	pod := podSpec{
+		Affinity: requiredAffinity(
+			&corev1.NodeSelector{
+				NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: []corev1.NodeSelectorRequirement{
+					{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}}}),
 		// The operator decides which nodes have satellites.
-		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}
+		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+	}
 	mounts := container{Name: satellite}
 	create, propagation := corev1.HostPathDirectoryOrCreate, corev1.MountPropagationHostToContainer
 	for i, d := range directories {
 		name := "pool-" + strconv.Itoa(i)
-		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d, Type: &create}}})
-		mounts.VolumeMounts = append(mounts.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: d, MountPropagation: &propagation})
+		pod.Volumes = append(pod.Volumes, corev1.Volume{
+			Name:         name,
+			VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d, Type: &create}},
+		})
+		mounts.VolumeMounts = append(mounts.VolumeMounts, corev1.VolumeMount{
+			Name:             name,
+			MountPath:        d,
+			MountPropagation: &propagation,
+		})
 	}
 	if len(directories) > 0 {
 		pod.Containers = []container{mounts}
@@ -40,7 +53,10 @@ func Satellite(s Settings, node string, spec *v1.LinstorSatelliteSpec, directori
 	patches := []v1.Patch{nodePatch}
 	if HasUserCertificates(spec.InternalTLS) {
 		link := linkTLSPod(satellite, "NETCOM", node+"-tls", spec.InternalTLS)
-		link.Containers[0].Env = append(link.Containers[0].Env, corev1.EnvVar{Name: "HOLDFAST_NETCOM_TYPE", Value: "ssl"}, corev1.EnvVar{Name: "HOLDFAST_NETCOM_PORT", Value: "3366"})
+		link.Containers[0].Env = append(link.Containers[0].Env, corev1.EnvVar{
+			Name:  "HOLDFAST_NETCOM_TYPE",
+			Value: "ssl",
+		}, corev1.EnvVar{Name: "HOLDFAST_NETCOM_PORT", Value: "3366"})
 		tlsPatch, err := podPatch("DaemonSet", satellite, link)
 		if err != nil {
 			return nil, err
@@ -62,7 +78,8 @@ func Satellite(s Settings, node string, spec *v1.LinstorSatelliteSpec, directori
 	for _, u := range all {
 		u.SetName(u.GetName() + cmp.Or(spec.ResourceNameSuffixSeparator, ".") + node)
 		// The DaemonSet of each node must select only its own pods.
-		for _, path := range [][]string{{"spec", "selector", "matchLabels"}, {"spec", "template", "metadata", "labels"}} {
+		for _, path := range [][]string{{"spec", "selector", "matchLabels"},
+			{"spec", "template", "metadata", "labels"}} {
 			if u.GetKind() != "DaemonSet" {
 				continue
 			}
@@ -72,7 +89,8 @@ func Satellite(s Settings, node string, spec *v1.LinstorSatelliteSpec, directori
 		}
 	}
 	if t := spec.InternalTLS; t != nil && t.CertManager != nil {
-		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"), []any{"server auth"}, node))
+		all = append(all, certificateRequest(s, t.CertManager, cmp.Or(t.SecretName, node+"-tls"),
+			[]any{"server auth"}, node))
 	}
 	return all, nil
 }
@@ -117,7 +135,8 @@ func convertPodPatch(p v1.Patch) (v1.Patch, error) {
 	}
 	for _, s := range steps {
 		for _, key := range []string{"path", "from"} {
-			if path, ok := s[key].(string); ok && slices.Contains([]string{"spec", "metadata"}, strings.SplitN(path+"//", "/", 3)[1]) {
+			if path, ok := s[key].(string); ok && slices.Contains([]string{"spec", "metadata"},
+				strings.SplitN(path+"//", "/", 3)[1]) {
 				s[key] = "/spec/template" + path
 			}
 		}

@@ -23,7 +23,9 @@ const (
 
 // SplitNFSTemplate separates the template of the NFS servers from the other objects of a cluster. server is
 // nil if the cluster has no such template.
-func SplitNFSTemplate(all []*unstructured.Unstructured) (rest []*unstructured.Unstructured, server *unstructured.Unstructured) {
+func SplitNFSTemplate(
+	all []*unstructured.Unstructured,
+) (rest []*unstructured.Unstructured, server *unstructured.Unstructured) {
 	for _, u := range all {
 		if u.GetKind() == "DaemonSet" && u.GetName() == nfsServer {
 			server = u
@@ -39,7 +41,9 @@ type object = map[string]any
 // Share renders the objects that export a shared volume: a single-pod volume and claim for the resource, the
 // server's Deployment, and a Service whose address survives a move of the pod. nodes selects the nodes that
 // can reach the resource's data.
-func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes *corev1.VolumeNodeAffinity) ([]*unstructured.Unstructured, error) {
+func Share(
+	server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes *corev1.VolumeNodeAffinity,
+) ([]*unstructured.Unstructured, error) {
 	resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 	name := share.Name(resource)
 	pod, err := serverPod(server, pv.Spec.CSI.VolumeAttributes, resource, name)
@@ -55,12 +59,32 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 	}
 	selector := object{ShareLabel: name}
 	out := []*unstructured.Unstructured{
-		{Object: object{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": object{"accessModes": []any{"ReadWriteOncePod"}, "storageClassName": "", "volumeName": name,
-			"resources": object{"requests": object{"storage": "1Mi"}}}}}, // the size is arbitrary, since the volume is named
-		{Object: object{"apiVersion": "v1", "kind": "Service", "spec": object{"selector": selector,
-			"ports": []any{object{"name": "nfs", "port": int64(share.Port), "protocol": "TCP", "targetPort": int64(share.Port)}}}}},
-		{Object: object{"apiVersion": "apps/v1", "kind": "Deployment", "spec": object{"replicas": int64(1), "strategy": object{"type": "Recreate"},
-			"selector": object{"matchLabels": selector}, "template": pod}}},
+		{Object: object{
+			"apiVersion": "v1",
+			"kind":       "PersistentVolumeClaim",
+			"spec": object{"accessModes": []any{"ReadWriteOncePod"}, "storageClassName": "", "volumeName": name,
+				// the size is arbitrary, since the volume is named
+				"resources": object{"requests": object{"storage": "1Mi"}}},
+		}},
+		{Object: object{
+			"apiVersion": "v1",
+			"kind":       "Service",
+			"spec": object{
+				"selector": selector,
+				"ports": []any{object{
+					"name":       "nfs",
+					"port":       int64(share.Port),
+					"protocol":   "TCP",
+					"targetPort": int64(share.Port),
+				}},
+			},
+		}},
+		{Object: object{
+			"apiVersion": "apps/v1",
+			"kind":       "Deployment",
+			"spec": object{"replicas": int64(1), "strategy": object{"type": "Recreate"},
+				"selector": object{"matchLabels": selector}, "template": pod},
+		}},
 	}
 	volume, err := serverVolume(pv, resource, name, server.GetNamespace(), nodes)
 	if err != nil {
@@ -79,7 +103,8 @@ func Share(server *unstructured.Unstructured, pv *corev1.PersistentVolume, nodes
 
 // requireDRBD extends the node affinity of a pod to exclude nodes without DRBD.
 func requireDRBD(pod object) error {
-	path := []string{"spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms"}
+	path := []string{"spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution",
+		"nodeSelectorTerms"}
 	terms, _, err := unstructured.NestedSlice(pod, path...)
 	if err != nil {
 		return err
@@ -89,14 +114,19 @@ func requireDRBD(pod object) error {
 	}
 	for _, term := range terms {
 		if term, ok := term.(object); ok {
-			term["matchExpressions"] = append(asList(term["matchExpressions"]), object{"key": NoDRBDLabel, "operator": "DoesNotExist"})
+			term["matchExpressions"] = append(asList(term["matchExpressions"]), object{
+				"key":      NoDRBDLabel,
+				"operator": "DoesNotExist",
+			})
 		}
 	}
 	return unstructured.SetNestedSlice(pod, terms, path...)
 }
 
 // serverVolume returns the persistent volume through which the NFS server mounts the resource.
-func serverVolume(pv *corev1.PersistentVolume, resource, name, namespace string, nodes *corev1.VolumeNodeAffinity) (*unstructured.Unstructured, error) {
+func serverVolume(
+	pv *corev1.PersistentVolume, resource, name, namespace string, nodes *corev1.VolumeNodeAffinity,
+) (*unstructured.Unstructured, error) {
 	attributes := object{}
 	for k, v := range pv.Spec.CSI.VolumeAttributes {
 		if k != share.Export {
@@ -104,9 +134,24 @@ func serverVolume(pv *corev1.PersistentVolume, resource, name, namespace string,
 		}
 	}
 	capacity := pv.Spec.Capacity[corev1.ResourceStorage]
-	spec := object{"accessModes": []any{"ReadWriteOncePod"}, "capacity": object{"storage": capacity.String()}, "persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem",
-		"claimRef": object{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": namespace, "name": name},
-		"csi":      object{"driver": handle.Driver, "volumeHandle": share.ServerHandle(resource), "fsType": pv.Spec.CSI.FSType, "volumeAttributes": attributes}}
+	spec := object{
+		"accessModes":                   []any{"ReadWriteOncePod"},
+		"capacity":                      object{"storage": capacity.String()},
+		"persistentVolumeReclaimPolicy": "Retain",
+		"volumeMode":                    "Filesystem",
+		"claimRef": object{
+			"apiVersion": "v1",
+			"kind":       "PersistentVolumeClaim",
+			"namespace":  namespace,
+			"name":       name,
+		},
+		"csi": object{
+			"driver":           handle.Driver,
+			"volumeHandle":     share.ServerHandle(resource),
+			"fsType":           pv.Spec.CSI.FSType,
+			"volumeAttributes": attributes,
+		},
+	}
 	if nodes != nil {
 		converted, err := runtime.DefaultUnstructuredConverter.ToUnstructured(nodes)
 		if err != nil {
@@ -132,7 +177,10 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 	if err := unstructured.SetNestedStringMap(pod, labels, "metadata", "labels"); err != nil {
 		return nil, err
 	}
-	err = appendNested(pod, []string{"spec", "volumes"}, object{"name": "shared", "persistentVolumeClaim": object{"claimName": name}})
+	err = appendNested(pod, []string{"spec", "volumes"}, object{
+		"name":                  "shared",
+		"persistentVolumeClaim": object{"claimName": name},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +200,11 @@ func serverPod(server *unstructured.Unstructured, attributes map[string]string, 
 			}
 		}
 		c["args"] = args
-		err = appendNested(c, []string{"volumeMounts"}, object{"name": "shared", "subPath": share.Data, "mountPath": nfs.DataDir + resource},
+		err = appendNested(c, []string{"volumeMounts"}, object{
+			"name":      "shared",
+			"subPath":   share.Data,
+			"mountPath": nfs.DataDir + resource,
+		},
 			object{"name": "shared", "subPath": share.State, "mountPath": nfs.StateDir + resource})
 		if err != nil {
 			return nil, err

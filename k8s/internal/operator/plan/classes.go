@@ -45,7 +45,8 @@ func checkClass(parameters map[string]string, nodes []api.Node, pools []api.Stor
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, p.StoragePoolName) })
 	}
 	if len(names) > 0 && !slices.ContainsFunc(pools, named) {
-		return fmt.Errorf("parameter storagePool: no node has the pool %s; if a LinstorSatelliteConfiguration defines it, "+
+		return fmt.Errorf("parameter storagePool: no node has the pool %s; "+
+			"if a LinstorSatelliteConfiguration defines it, "+
 			"see the condition Configured of the LinstorSatellites; otherwise define it there, or correct the name",
 			strings.Join(names, " or "))
 	}
@@ -61,7 +62,9 @@ func checkLayerSupport(c class.Class, nodes []api.Node) error {
 	}
 	capable, reason := 0, "add nodes, or lower autoPlace"
 	for _, n := range nodes {
-		missing := slices.IndexFunc(c.Layers, func(l api.LayerType) bool { return !slices.Contains(n.ResourceLayers, l) })
+		missing := slices.IndexFunc(c.Layers, func(l api.LayerType) bool {
+			return !slices.Contains(n.ResourceLayers, l)
+		})
 		if missing < 0 || n.ConnectionStatus != "ONLINE" {
 			capable++
 			continue
@@ -81,6 +84,8 @@ func CheckDRBDSupport(n api.Node) error {
 	if slices.Contains(n.ResourceLayers, api.LayerTypeDrbd) {
 		return nil
 	}
-	return fmt.Errorf("node %s can neither store nor mount replicated volumes (%s); install DRBD 9 on it and delete its satellite's pod, "+
-		"or set LB_HOW=compile for the container drbd-module-loader", n.Name, strings.Join(n.UnsupportedLayers[string(api.LayerTypeDrbd)], ", "))
+	return fmt.Errorf("node %s can neither store nor mount replicated volumes (%s); "+
+		"install DRBD 9 on it and delete its satellite's pod, "+
+		"or set LB_HOW=compile for the container drbd-module-loader",
+		n.Name, strings.Join(n.UnsupportedLayers[string(api.LayerTypeDrbd)], ", "))
 }

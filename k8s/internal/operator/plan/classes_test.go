@@ -13,13 +13,23 @@ import (
 
 func TestStorageClassesNeedCapableNodes(t *testing.T) {
 	nodes := []api.Node{
-		{Name: "n1", ConnectionStatus: "ONLINE", ResourceLayers: []api.LayerType{api.LayerTypeDrbd, api.LayerTypeStorage}},
+		{
+			Name:             "n1",
+			ConnectionStatus: "ONLINE",
+			ResourceLayers:   []api.LayerType{api.LayerTypeDrbd, api.LayerTypeStorage},
+		},
 		{Name: "n2", ConnectionStatus: "OFFLINE"},
 		{Name: "n3", ConnectionStatus: "ONLINE", ResourceLayers: []api.LayerType{api.LayerTypeStorage},
 			UnsupportedLayers: map[string][]string{"DRBD": {"no module"}}},
 	}
-	for replicas, want := range map[string]string{"2": "<nil>", "3": "(2 of 3): node n3 does not support DRBD (no module)"} {
-		classes := []storagev1.StorageClass{{Provisioner: handle.Driver, Parameters: map[string]string{"autoPlace": replicas}}}
+	for replicas, want := range map[string]string{
+		"2": "<nil>",
+		"3": "(2 of 3): node n3 does not support DRBD (no module)",
+	} {
+		classes := []storagev1.StorageClass{{
+			Provisioner: handle.Driver,
+			Parameters:  map[string]string{"autoPlace": replicas},
+		}}
 		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, nil)); !strings.Contains(got, want) {
 			t.Errorf("%s replicas: %s, want %q", replicas, got, want)
 		}
@@ -36,7 +46,10 @@ func TestStorageClassesWithBadParameters(t *testing.T) {
 		{"storagePool", "slow", "no node has the pool slow"},
 		{"autoPlace", "two", "parameter autoPlace"},
 	} {
-		classes := []storagev1.StorageClass{{Provisioner: handle.Driver, Parameters: map[string]string{tt.key: tt.value}}}
+		classes := []storagev1.StorageClass{{
+			Provisioner: handle.Driver,
+			Parameters:  map[string]string{tt.key: tt.value},
+		}}
 		if got := fmt.Sprint(CheckStorageClasses(classes, nodes, pools)); !strings.Contains(got, tt.want) {
 			t.Errorf("%s=%s: %s, want %q", tt.key, tt.value, got, tt.want)
 		}

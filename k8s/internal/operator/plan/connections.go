@@ -9,7 +9,9 @@ import (
 
 // ConnectionProps returns the properties of the connection between two nodes. It merges, in order, all
 // objects whose selector matches the labels of the nodes.
-func ConnectionProps(all []v1.LinstorNodeConnection, a, b string, labelsA, labelsB map[string]string) map[string]string {
+func ConnectionProps(
+	all []v1.LinstorNodeConnection, a, b string, labelsA, labelsB map[string]string,
+) map[string]string {
 	out := map[string]string{}
 	for _, c := range all {
 		if !pairSelected(c.Spec.Selector, labelsA, labelsB) {
@@ -19,7 +21,10 @@ func ConnectionProps(all []v1.LinstorNodeConnection, a, b string, labelsA, label
 			out[p.Name] = p.Value
 		}
 		for _, p := range c.Spec.Paths {
-			maps.Copy(out, map[string]string{"Paths/" + p.Name + "/" + a: p.Interface, "Paths/" + p.Name + "/" + b: p.Interface})
+			maps.Copy(out, map[string]string{
+				"Paths/" + p.Name + "/" + a: p.Interface,
+				"Paths/" + p.Name + "/" + b: p.Interface,
+			})
 		}
 	}
 	return out

@@ -23,7 +23,8 @@ func NFSServerNode(pods []corev1.Pod) (node, reason string) {
 				return "", "no node can run its server: " + c.Message
 			}
 		}
-		reason = fmt.Sprintf("its server is not ready on node %s%s; run 'kubectl -n %s describe pod %s' for details", p.Spec.NodeName, containerProblem(p), p.Namespace, p.Name)
+		reason = fmt.Sprintf("its server is not ready on node %s%s; run 'kubectl -n %s describe pod %s' for details",
+			p.Spec.NodeName, containerProblem(p), p.Namespace, p.Name)
 	}
 	return "", reason
 }

@@ -48,13 +48,26 @@ func Pools(pools []v1.StoragePool, n *corev1.Node) ([]Pool, error) {
 func convertPool(p v1.StoragePool) (Pool, error) {
 	var all []Pool
 	if k := p.LvmPool; k != nil {
-		all = append(all, Pool{Provider: "LVM", Backing: cmp.Or(k.VolumeGroup, p.Name),
-			Create: api.PhysicalStorageCreate{PVCreateArguments: k.PhysicalVolumeCreateArguments, VGCreateArguments: k.VolumeGroupCreateArguments}})
+		all = append(all, Pool{
+			Provider: "LVM",
+			Backing:  cmp.Or(k.VolumeGroup, p.Name),
+			Create: api.PhysicalStorageCreate{
+				PVCreateArguments: k.PhysicalVolumeCreateArguments,
+				VGCreateArguments: k.VolumeGroupCreateArguments,
+			},
+		})
 	}
 	if k := p.LvmThinPool; k != nil {
 		thin := cmp.Or(k.ThinPool, p.Name)
-		all = append(all, Pool{Provider: "LVM_THIN", Backing: cmp.Or(k.VolumeGroup, "linstor_"+thin) + "/" + thin,
-			Create: api.PhysicalStorageCreate{PVCreateArguments: k.PhysicalVolumeCreateArguments, VGCreateArguments: k.VolumeGroupCreateArguments, LVCreateArguments: k.LogicalVolumeCreateArguments}})
+		all = append(all, Pool{
+			Provider: "LVM_THIN",
+			Backing:  cmp.Or(k.VolumeGroup, "linstor_"+thin) + "/" + thin,
+			Create: api.PhysicalStorageCreate{
+				PVCreateArguments: k.PhysicalVolumeCreateArguments,
+				VGCreateArguments: k.VolumeGroupCreateArguments,
+				LVCreateArguments: k.LogicalVolumeCreateArguments,
+			},
+		})
 	}
 	if k := p.FilePool; k != nil {
 		all = append(all, Pool{Provider: "FILE", Backing: cmp.Or(k.Directory, "/var/lib/linstor-pools/"+p.Name)})
@@ -63,13 +76,22 @@ func convertPool(p v1.StoragePool) (Pool, error) {
 		all = append(all, Pool{Provider: "FILE_THIN", Backing: cmp.Or(k.Directory, "/var/lib/linstor-pools/"+p.Name)})
 	}
 	if k := p.ZfsPool; k != nil {
-		all = append(all, Pool{Provider: "ZFS", Backing: cmp.Or(k.ZPool, p.Name), Create: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments}})
+		all = append(all, Pool{
+			Provider: "ZFS",
+			Backing:  cmp.Or(k.ZPool, p.Name),
+			Create:   api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments},
+		})
 	}
 	if k := p.ZfsThinPool; k != nil {
-		all = append(all, Pool{Provider: "ZFS_THIN", Backing: cmp.Or(k.ZPool, p.Name), Create: api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments}})
+		all = append(all, Pool{
+			Provider: "ZFS_THIN",
+			Backing:  cmp.Or(k.ZPool, p.Name),
+			Create:   api.PhysicalStorageCreate{ZpoolCreateArguments: k.ZpoolCreateArguments},
+		})
 	}
 	if len(all) != 1 {
-		return Pool{}, fmt.Errorf("it has %d pool types; set exactly one of lvmPool, lvmThinPool, filePool, fileThinPool, zfsPool and zfsThinPool", len(all))
+		return Pool{}, fmt.Errorf("it has %d pool types; set exactly one of lvmPool, lvmThinPool, filePool, "+
+			"fileThinPool, zfsPool and zfsThinPool", len(all))
 	}
 	d := all[0].Backing
 	validDirectory := path.IsAbs(d) && path.Clean(d) == d && d != "/"

@@ -56,10 +56,12 @@ func resolveProp(out map[string]string, p v1.NodeProperty, n *corev1.Node) error
 func expandProp(out map[string]string, p v1.NodeProperty, n *corev1.Node) error {
 	e := p.ExpandFrom
 	if !strings.Contains(e.NodeFieldRef, "*") {
-		return fmt.Errorf("field expandFrom.nodeFieldRef: %q has no wildcard *; use valueFrom for a single field", e.NodeFieldRef)
+		return fmt.Errorf("field expandFrom.nodeFieldRef: %q has no wildcard *; use valueFrom for a single field",
+			e.NodeFieldRef)
 	}
 	if e.NameTemplate != "" && e.Delimiter != "" {
-		return fmt.Errorf("fields nameTemplate and delimiter are mutually exclusive: the first creates a property per match, the second joins all matches")
+		return fmt.Errorf("fields nameTemplate and delimiter are mutually exclusive: " +
+			"the first creates a property per match, the second joins all matches")
 	}
 	found, err := fieldValues(e.NodeFieldRef, n)
 	if err != nil {
@@ -93,7 +95,8 @@ func fieldValues(ref string, n *corev1.Node) (map[string]string, error) {
 	}
 	m := fieldRefPattern.FindStringSubmatch(ref)
 	if m == nil {
-		return nil, fmt.Errorf("%q is not a supported node field; use metadata.name, metadata.labels['KEY'] or metadata.annotations['KEY']", ref)
+		return nil, fmt.Errorf("%q is not a supported node field; use metadata.name, "+
+			"metadata.labels['KEY'] or metadata.annotations['KEY']", ref)
 	}
 	source := n.Labels
 	if m[1] == "annotations" {

@@ -19,7 +19,9 @@ const defaultReattachTimeout = 5 * time.Minute
 // since the removal of the node was requested, and replicas holds all replicas of the node's volumes.
 //
 // Unused volumes are waited for only if the strategy says so, because most of them will not get a pod.
-func EvacuationBlocker(replicas []api.ResourceWithVolumes, node string, s *v1.EvacuationStrategy, elapsed time.Duration) string {
+func EvacuationBlocker(
+	replicas []api.ResourceWithVolumes, node string, s *v1.EvacuationStrategy, elapsed time.Duration,
+) string {
 	attachedTimeout, unattachedTimeout := defaultReattachTimeout, time.Duration(0)
 	if s != nil && s.AttachedVolumeReattachTimeout != nil {
 		attachedTimeout = s.AttachedVolumeReattachTimeout.Duration
@@ -47,9 +49,11 @@ func EvacuationBlocker(replicas []api.ResourceWithVolumes, node string, s *v1.Ev
 	slices.Sort(unattached)
 	switch {
 	case len(attached) > 0 && elapsed < attachedTimeout:
-		return fmt.Sprintf("pods on the node still use %d volumes, such as %s; its replicas are moved once the pods have left, or in %s", len(attached), attached[0], (attachedTimeout - elapsed).Round(time.Second))
+		return fmt.Sprintf("pods on the node still use %d volumes, such as %s; its replicas are moved once the pods "+
+			"have left, or in %s", len(attached), attached[0], (attachedTimeout - elapsed).Round(time.Second))
 	case len(unattached) > 0 && elapsed < unattachedTimeout:
-		return fmt.Sprintf("%d volumes are not in use yet, such as %s; replicas are moved once they are in use, or in %s", len(unattached), unattached[0], (unattachedTimeout - elapsed).Round(time.Second))
+		return fmt.Sprintf("%d volumes are not in use yet, such as %s; replicas are moved once they are in use, "+
+			"or in %s", len(unattached), unattached[0], (unattachedTimeout - elapsed).Round(time.Second))
 	}
 	return ""
 }

@@ -40,7 +40,8 @@ func CheckDeletable(replicas []api.ResourceWithVolumes, snapshots []api.Snapshot
 		}
 	}
 	if data := cmp.Or(unreplicatedData(replicas, snapshots, node), soleCurrentData(replicas, node)); data != "" {
-		return fmt.Errorf("it may have the only copy of %s; move or delete that data, or shut down the node and discard its data with 'linstor node lost %s'", data, node)
+		return fmt.Errorf("it may have the only copy of %s; move or delete that data, "+
+			"or shut down the node and discard its data with 'linstor node lost %s'", data, node)
 	}
 	return nil
 }
@@ -92,5 +93,6 @@ func onlyCopyError(data, node string) error {
 	if data == "" {
 		return nil
 	}
-	return fmt.Errorf("it may have the only copy of %s; bring the node back online, or discard its data with 'linstor node lost %s'", data, node)
+	return fmt.Errorf("it may have the only copy of %s; bring the node back online, "+
+		"or discard its data with 'linstor node lost %s'", data, node)
 }

@@ -27,7 +27,7 @@ func IsEligible(c *v1.LinstorClusterSpec, n *corev1.Node, hasSatellite bool) (bo
 	}
 	tolerations := append(defaultTolerations(), c.Tolerations...)
 	return !slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
-		repels := t.Effect == corev1.TaintEffectNoExecute || t.Effect == corev1.TaintEffectNoSchedule && !hasSatellite
+		repels := t.Effect == corev1.TaintEffectNoExecute || (t.Effect == corev1.TaintEffectNoSchedule && !hasSatellite)
 		return repels &&
 			!slices.ContainsFunc(tolerations, func(tol corev1.Toleration) bool { return tolerates(tol, t) })
 	}), nil
@@ -37,8 +37,10 @@ func IsEligible(c *v1.LinstorClusterSpec, n *corev1.Node, hasSatellite bool) (bo
 // nodes.
 func defaultTolerations() []corev1.Toleration {
 	var out []corev1.Toleration
-	for _, key := range []string{"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable", "node.kubernetes.io/disk-pressure",
-		"node.kubernetes.io/memory-pressure", "node.kubernetes.io/pid-pressure", "node.kubernetes.io/unschedulable", "node.kubernetes.io/network-unavailable",
+	for _, key := range []string{"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable",
+		"node.kubernetes.io/disk-pressure",
+		"node.kubernetes.io/memory-pressure", "node.kubernetes.io/pid-pressure", "node.kubernetes.io/unschedulable",
+		"node.kubernetes.io/network-unavailable",
 		"node.kubernetes.io/out-of-service", "drbd.linbit.com/lost-quorum", "drbd.linbit.com/force-io-error"} {
 		out = append(out, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists})
 	}
@@ -80,7 +82,8 @@ type Satellite struct {
 func ClusterRef(c *v1.LinstorCluster) v1.ClusterReference {
 	out := v1.ClusterReference{Name: c.Name, ExternalController: c.Spec.ExternalController}
 	if c.Spec.APITLS != nil {
-		out.ClientSecretName, out.CAReference = cmp.Or(c.Spec.APITLS.ClientSecretName, "linstor-client-tls"), c.Spec.APITLS.CAReference
+		out.ClientSecretName, out.CAReference = cmp.Or(c.Spec.APITLS.ClientSecretName, "linstor-client-tls"),
+			c.Spec.APITLS.CAReference
 	}
 	return out
 }
@@ -89,7 +92,9 @@ func ClusterRef(c *v1.LinstorCluster) v1.ClusterReference {
 // and pools with the same name, the later configuration wins. Patches are concatenated.
 func SatelliteFor(c *v1.LinstorCluster, all []v1.LinstorSatelliteConfiguration, n *corev1.Node) (Satellite, error) {
 	out := Satellite{Spec: v1.LinstorSatelliteSpec{Repository: c.Spec.Repository, ClusterRef: ClusterRef(c)}}
-	sorted := slices.SortedFunc(slices.Values(all), func(a, b v1.LinstorSatelliteConfiguration) int { return cmp.Compare(a.Name, b.Name) })
+	sorted := slices.SortedFunc(slices.Values(all), func(a, b v1.LinstorSatelliteConfiguration) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
 	for _, cfg := range sorted {
 		ok, err := matchesNode(cfg.Spec.NodeSelector, cfg.Spec.NodeAffinity, n)
 		if err != nil {
@@ -127,7 +132,10 @@ func mergeSettings(to *v1.SatelliteSettings, from *v1.LinstorSatelliteConfigurat
 // templatePatch converts a pod template to a patch. JSON is valid YAML, so the template can be embedded as
 // is.
 func templatePatch(t *runtime.RawExtension) v1.Patch {
-	return v1.Patch{Patch: `{"apiVersion":"apps/v1","kind":"DaemonSet","metadata":{"name":"linstor-satellite"},"spec":{"template":` + string(t.Raw) + `}}`}
+	return v1.Patch{
+		Patch: `{"apiVersion":"apps/v1","kind":"DaemonSet","metadata":{"name":"linstor-satellite"},` +
+			`"spec":{"template":` + string(t.Raw) + `}}`,
+	}
 }
 
 func mergeByName[T any](have, add []T, name func(T) string) []T {

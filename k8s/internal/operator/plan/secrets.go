@@ -14,7 +14,8 @@ func SnapshotSecrets(classes []unstructured.Unstructured) []string {
 	names := map[string]bool{}
 	for _, c := range classes {
 		parameters, _ := c.Object["parameters"].(map[string]any)
-		for _, key := range []string{"csi.storage.k8s.io/snapshotter-secret-", "csi.storage.k8s.io/snapshotter-list-secret-"} {
+		for _, key := range []string{"csi.storage.k8s.io/snapshotter-secret-",
+			"csi.storage.k8s.io/snapshotter-list-secret-"} {
 			name, _ := parameters[key+"name"].(string)
 			if c.Object["driver"] == handle.Driver && name != "" {
 				names[name] = true

@@ -19,7 +19,10 @@ func TestSnapshotSecrets(t *testing.T) {
 		{"ebs.csi.aws.com", "snapshotter", "storage", "foreign"},
 	} {
 		key := fmt.Sprintf("csi.storage.k8s.io/%s-secret-", c[1])
-		classes = append(classes, unstructured.Unstructured{Object: map[string]any{"driver": c[0], "parameters": map[string]any{key + "namespace": c[2], key + "name": c[3]}}})
+		classes = append(classes, unstructured.Unstructured{Object: map[string]any{
+			"driver":     c[0],
+			"parameters": map[string]any{key + "namespace": c[2], key + "name": c[3]},
+		}})
 	}
 	if got := strings.Join(SnapshotSecrets(classes), ","); got != "list,near,s3" {
 		t.Errorf("the secrets are %q, want list, near and s3", got)

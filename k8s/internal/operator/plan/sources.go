@@ -13,7 +13,8 @@ import (
 func NodeSources(nodes []corev1.Node) []string {
 	var out []string
 	for i := range nodes {
-		for _, text := range slices.Concat(hostAddresses(&nodes[i]), calicoAddresses(&nodes[i]), kubeOVNAddresses(&nodes[i])) {
+		for _, text := range slices.Concat(hostAddresses(&nodes[i]), calicoAddresses(&nodes[i]),
+			kubeOVNAddresses(&nodes[i])) {
 			host, _, _ := strings.Cut(text, "/")
 			if a, err := netip.ParseAddr(host); err == nil && a.Zone() == "" {
 				out = append(out, netip.PrefixFrom(a, a.BitLen()).String())

@@ -14,14 +14,16 @@ func TestCheckVolumesKnown(t *testing.T) {
 	var volumes []corev1.PersistentVolume
 	for _, v := range [][3]string{
 		{"known", handle.Driver, "Bound"}, {"known/nfs", handle.Driver, "Bound"}, {"known/1", handle.Driver, "Bound"},
-		{"released", handle.Driver, "Released"}, {"foreign", "ebs.csi.aws.com", "Bound"}, {"lost", handle.Driver, "Bound"},
+		{"released", handle.Driver, "Released"}, {"foreign", "ebs.csi.aws.com", "Bound"},
+		{"lost", handle.Driver, "Bound"},
 	} {
 		var pv corev1.PersistentVolume
 		pv.Name, pv.Status.Phase = v[0], corev1.PersistentVolumePhase(v[2])
 		pv.Spec.CSI = &corev1.CSIPersistentVolumeSource{Driver: v[1], VolumeHandle: v[0]}
 		volumes = append(volumes, pv)
 	}
-	if err := CheckVolumesKnown(volumes, []api.ResourceDefinition{{Name: "KNOWN"}}); err == nil || !strings.Contains(err.Error(), "(lost)") {
+	if err := CheckVolumesKnown(volumes, []api.ResourceDefinition{{Name: "KNOWN"}}); err == nil ||
+		!strings.Contains(err.Error(), "(lost)") {
 		t.Errorf(`got %v, want an error that names only the volume "lost"`, err)
 	}
 }

@@ -54,7 +54,8 @@ func TestWaitingForController(t *testing.T) {
 		"not ready": {Workload{Name: controllerWorkload, Current: true, Problem: "ErrImagePull"}, 1},
 		"ready":     {Workload{Name: controllerWorkload, Current: true}, 0},
 	} {
-		if got := WaitingForController(append(others[:3:3], tt.controller)); len(got) != tt.want || tt.want > 0 && got[0] != "csi" {
+		if got := WaitingForController(append(others[:3:3], tt.controller)); len(got) != tt.want ||
+			(tt.want > 0 && got[0] != "csi") {
 			t.Errorf("controller %s: waiting components are %v", name, got)
 		}
 	}

@@ -91,7 +91,8 @@ func (l liveFixture) parse(text string) *unstructured.Unstructured {
 }
 
 func (l liveFixture) apply(text string) error {
-	return l.Apply(l.t.Context(), client.ApplyConfigurationFromUnstructured(l.parse(text)), client.FieldOwner("test"), client.ForceOwnership)
+	return l.Apply(l.t.Context(), client.ApplyConfigurationFromUnstructured(l.parse(text)), client.FieldOwner("test"),
+		client.ForceOwnership)
 }
 
 // waitFor waits until the API server's response for a path contains want.
@@ -126,15 +127,27 @@ func (l liveFixture) install() {
 	l.check(l.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: servicemonitors.monitoring.coreos.com}, spec: {group: monitoring.coreos.com,
 		scope: Namespaced, names: {kind: ServiceMonitor, plural: servicemonitors}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`))
 	l.command("", "../../../deploy/package.sh", l.charts, "1.0.0", "1", "registry.example")
-	l.command(version1Values, "helm", "install", "--kubeconfig", os.DevNull, "--kube-apiserver", l.server, "-n", ns, "-f", "-", "linstor-op", l.charts+"/linstor-1.0.0.tgz")
-	monitoring := l.command("{monitoring: {enabled: true}, linstorCluster: {apiTLS: {}}}", "helm", "template", "--kube-version", "1.34.0", "-f", "-", l.charts+"/linbit-sds-1.0.0.tgz")
+	l.command(version1Values, "helm", "install", "--kubeconfig", os.DevNull, "--kube-apiserver", l.server, "-n", ns,
+		"-f", "-", "linstor-op", l.charts+"/linstor-1.0.0.tgz")
+	monitoring := l.command("{monitoring: {enabled: true}, linstorCluster: {apiTLS: {}}}", "helm", "template",
+		"--kube-version", "1.34.0", "-f", "-", l.charts+"/linbit-sds-1.0.0.tgz")
 	if !strings.Contains(monitoring, "port: secure-api") || !strings.Contains(monitoring, "kind: PrometheusRule") {
 		l.t.Errorf("unexpected monitoring objects with apiTLS:\n%s", monitoring)
 	}
 
-	account := rest.ImpersonationConfig{UserName: "system:serviceaccount:" + ns + ":piraeus-operator-controller-manager"}
-	m, err := ctrl.NewManager(&rest.Config{Host: l.server, QPS: -1, Impersonate: account}, ctrl.Options{Scheme: l.Scheme(), Metrics: metrics.Options{BindAddress: "0"},
-		Controller: config.Controller{SkipNameValidation: new(true)}, Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{ns: {}}}})
+	account := rest.ImpersonationConfig{
+		UserName: "system:serviceaccount:" + ns + ":piraeus-operator-controller-manager",
+	}
+	m, err := ctrl.NewManager(&rest.Config{
+		Host:        l.server,
+		QPS:         -1,
+		Impersonate: account,
+	}, ctrl.Options{
+		Scheme:     l.Scheme(),
+		Metrics:    metrics.Options{BindAddress: "0"},
+		Controller: config.Controller{SkipNameValidation: new(true)},
+		Cache:      cache.Options{DefaultNamespaces: map[string]cache.Config{ns: {}}},
+	})
 	l.check(err)
 	common := l.Common
 	common.Client, common.Operator = m.GetClient(), manifest.Operator{Image: "registry.example/holdfast-operator:1"}
@@ -156,7 +169,8 @@ func (l liveFixture) addNode(name string) {
 	n.Machine.AddDisk("/dev/nvme1n1", name, 10<<30)
 	n.Start(slog.New(slog.DiscardHandler))
 	l.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
-	pod := parseYAML[corev1.Pod](l.t, `{metadata: {name: `+name+`, namespace: `+ns+`, labels: {`+manifest.NodeLabel+`: `+name+`}}, spec: {containers: [{name: a, image: a}]}}`)
+	pod := parseYAML[corev1.Pod](l.t, `{metadata: {name: `+name+`, namespace: `+ns+`, labels: {`+manifest.NodeLabel+
+		`: `+name+`}}, spec: {containers: [{name: a, image: a}]}}`)
 	l.create(pod)
 	pod.Status.Phase, pod.Status.PodIP = corev1.PodRunning, n.Address
 	l.check(l.Status().Update(l.t.Context(), pod))
@@ -174,7 +188,8 @@ func (l liveFixture) testPools() {
 		l.waitFor(piraeusAPI+"linstorsatellites/"+n, `"status":"True","type":"Configured"`)
 	}
 	l.waitFor(eventsByReason+"StoragePoolPlanned", "create device-pool drbdpool/thinpool on n1")
-	l.waitFor(appsAPI+"daemonsets/linstor-satellite.n1", `"image":"registry.example/drbd9-jammy:v9","env":[{"name":"LB_HOW","value":"compile"}`)
+	l.waitFor(appsAPI+"daemonsets/linstor-satellite.n1",
+		`"image":"registry.example/drbd9-jammy:v9","env":[{"name":"LB_HOW","value":"compile"}`)
 	l.waitFor(appsAPI+"deployments/linstor-controller", `"app.kubernetes.io/instance":"linstor-op-cs"`)
 	l.waitFor(appsAPI+"deployments/linstor-controller", "registry.example/holdfast-controller:1")
 	l.waitFor("/api/v1/namespaces/"+ns+"/secrets/"+monitoringSecret, `"token":"`)
@@ -185,23 +200,35 @@ func (l liveFixture) testPools() {
 func (l liveFixture) testValidation() {
 	const satellites = "{kind: LinstorSatelliteConfiguration, metadata: {name: bad}, spec: {"
 	for text, want := range map[string]string{
-		satellites + `storagePools: [{name: pool}]}}`:                                                                                               "set exactly one of",
-		satellites + `storagePools: [{name: pool, filePool: {directory: /a/../etc}}]}}`:                                                             "specify an absolute path",
-		satellites + `storagePools: [{name: pool, filePool: {}, source: {hostDevices: [/dev/a]}}]}}`:                                                "remove source",
-		satellites + `storagePools: [{name: pool, lvmPool: {}, source: {hostDevices: [/dev/../a]}}]}}`:                                              "hostDevices[0]",
-		satellites + `storagePools: [{name: pool, lvmPool: {volumeGroup: --force}}]}}`:                                                              "volumeGroup",
-		satellites + `properties: [{name: a, value: b, valueFrom: {nodeFieldRef: metadata.name}}]}}`:                                                "set only one of",
-		satellites + `properties: [{name: a, valueFrom: {nodeFieldRef: spec.taints}}]}}`:                                                            "nodeFieldRef",
-		satellites + `evacuationStrategy: {attachedVolumeReattachTimeout: soon}}}`:                                                                  "specify a duration",
-		`{kind: LinstorSatelliteConfiguration, metadata: {name: linstor-op}, spec: {storagePools: [{name: lvm-thin, lvmThinPool: {thinPool: b}}]}}`: "thinPool cannot be changed",
-		`{kind: LinstorNodeConnection, metadata: {name: bad}, spec: {selector: [{matchLabels: [{key: a, op: In}]}]}}`:                               "specify values",
+		satellites +
+			`storagePools: [{name: pool}]}}`: "set exactly one of",
+		satellites + `storagePools: [{name: pool, filePool: {directory: ` +
+			`/a/../etc}}]}}`: "specify an absolute path",
+		satellites + `storagePools: [{name: pool, filePool: {}, source: {hostDevices: ` +
+			`[/dev/a]}}]}}`: "remove source",
+		satellites + `storagePools: [{name: pool, lvmPool: {}, source: {hostDevices: ` +
+			`[/dev/../a]}}]}}`: "hostDevices[0]",
+		satellites + `storagePools: [{name: pool, lvmPool: {volumeGroup: ` +
+			`--force}}]}}`: "volumeGroup",
+		satellites + `properties: [{name: a, value: b, valueFrom: {nodeFieldRef: ` +
+			`metadata.name}}]}}`: "set only one of",
+		satellites + `properties: [{name: a, valueFrom: {nodeFieldRef: ` +
+			`spec.taints}}]}}`: "nodeFieldRef",
+		satellites + `evacuationStrategy: ` +
+			`{attachedVolumeReattachTimeout: soon}}}`: "specify a duration",
+		`{kind: LinstorSatelliteConfiguration, metadata: {name: linstor-op}, spec: {storagePools: [{name: lvm-thin, ` +
+			`lvmThinPool: {thinPool: b}}]}}`: "thinPool cannot be changed",
+		`{kind: LinstorNodeConnection, metadata: {name: bad}, spec: {selector: [{matchLabels: [{key: a, op: ` +
+			`In}]}]}}`: "specify values",
 	} {
 		if err := l.apply(text); !strings.Contains(fmt.Sprint(err), want) {
 			l.t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}
 	kubetest.Eventually(l.t, "unknown: storagepol", func() string {
-		return fmt.Sprint(l.Create(l.t.Context(), l.parse(`{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: bad}, provisioner: linstor.csi.linbit.com, parameters: {storagePol: a}}`), client.DryRunAll))
+		return fmt.Sprint(l.Create(l.t.Context(),
+			l.parse(`{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: bad}, provisioner: `+
+				`linstor.csi.linbit.com, parameters: {storagePol: a}}`), client.DryRunAll))
 	})
 	missing := satellites + `storagePools: [{name: pool, lvmPool: {}, source: {hostDevices: [/dev/missing]}}]}}`
 	l.check(l.apply(missing))
@@ -210,12 +237,16 @@ func (l liveFixture) testValidation() {
 }
 
 func (l liveFixture) testWorkloads() {
-	l.check(l.Delete(l.t.Context(), &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Name: "ha-controller", Namespace: ns}}))
+	l.check(l.Delete(l.t.Context(), &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{
+		Name:      "ha-controller",
+		Namespace: ns,
+	}}))
 	l.waitFor(appsAPI+"daemonsets/ha-controller", `"kind":"DaemonSet"`)
 	// Changing the selector simulates taking over the workloads of the Piraeus operator.
 	l.check(l.apply(`{kind: LinstorCluster, metadata: {name: linstor-op}, spec: {affinityController: {enabled: false}, patches: [{target: {kind: DaemonSet, name: ha-controller},
 		patch: '[{"op": "add", "path": "/spec/selector/matchLabels/app.kubernetes.io~1name", "value": "piraeus-datastore"}]'}]}}`))
-	l.waitFor(appsAPI+"daemonsets/ha-controller", `"matchLabels":{"app.kubernetes.io/component":"ha-controller","app.kubernetes.io/name"`)
+	l.waitFor(appsAPI+"daemonsets/ha-controller",
+		`"matchLabels":{"app.kubernetes.io/component":"ha-controller","app.kubernetes.io/name"`)
 	l.waitFor(appsAPI+"deployments/linstor-affinity-controller", "NotFound")
 }
 
@@ -231,12 +262,26 @@ func (l liveFixture) testDuplicates() {
 }
 
 func (l liveFixture) testReplacement() {
-	l.check(l.apply(`{kind: LinstorSatelliteConfiguration, metadata: {name: policy}, spec: {deletionPolicy: Evacuate}}`))
+	l.check(l.apply(`{kind: LinstorSatelliteConfiguration, metadata: {name: policy}, spec: ` +
+		`{deletionPolicy: Evacuate}}`))
 	l.waitFor(piraeusAPI+"linstorsatellites/n1", satelliteFinalizer)
-	l.sim.Must("POST", "/v1/resource-groups", api.ResourceGroup{Name: "three", SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(3))}})
-	l.sim.Must("POST", "/v1/resource-groups/three/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096}})
-	l.sim.Must("POST", "/v1/resource-groups/three/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "single", VolumeSizes: []int64{4096},
-		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1)), NodeNameList: []string{"n1"}, LayerStack: []string{"storage"}}})
+	l.sim.Must("POST", "/v1/resource-groups", api.ResourceGroup{
+		Name:         "three",
+		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(3))},
+	})
+	l.sim.Must("POST", "/v1/resource-groups/three/spawn", api.ResourceGroupSpawn{
+		ResourceDefinitionName: "web",
+		VolumeSizes:            []int64{4096},
+	})
+	l.sim.Must("POST", "/v1/resource-groups/three/spawn", api.ResourceGroupSpawn{
+		ResourceDefinitionName: "single",
+		VolumeSizes:            []int64{4096},
+		SelectFilter: &api.AutoSelectFilter{
+			PlaceCount:   new(api.FlexInt(1)),
+			NodeNameList: []string{"n1"},
+			LayerStack:   []string{"storage"},
+		},
+	})
 	l.addNode("n4")
 	l.waitFor(piraeusAPI+"linstorsatellites/n4", `"status":"True","type":"Configured"`)
 	l.sim.Node("n1").Stop()
@@ -252,31 +297,46 @@ func (l liveFixture) testReplacement() {
 }
 
 func (l liveFixture) testUninstall() {
-	l.check(l.apply(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: web}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 4Mi}, csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`))
+	l.check(l.apply(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: web}, spec: {accessModes: ` +
+		`[ReadWriteOnce], capacity: {storage: 4Mi}, csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`))
 	deletion := func(text string) func() string {
 		return func() string { return fmt.Sprint(l.Delete(l.t.Context(), l.parse(text), client.DryRunAll)) }
 	}
-	protected := []string{`{kind: LinstorCluster, metadata: {name: linstor-op}}`, `{apiVersion: v1, kind: Namespace, metadata: {name: ` + ns + `}}`,
-		`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: databasechunks.internal.holdfast-storage.github.io}}`}
-	chunk := `{apiVersion: internal.holdfast-storage.github.io/v1, kind: DatabaseChunk, metadata: {name: head, namespace: ` + ns + `}}`
+	protected := []string{`{kind: LinstorCluster, metadata: {name: linstor-op}}`,
+		`{apiVersion: v1, kind: Namespace, metadata: {name: ` + ns + `}}`,
+		`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: ` +
+			`databasechunks.internal.holdfast-storage.github.io}}`}
+	chunk := `{apiVersion: internal.holdfast-storage.github.io/v1, kind: DatabaseChunk, metadata: {name: head, ` +
+		`namespace: ` + ns + `}}`
 	l.check(l.apply(chunk))
-	protected = append(protected, chunk, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: piraeus-operator-controller-manager, namespace: `+ns+`}}`,
-		`{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: piraeus-operator-controller-manager}}`)
+	protected = append(protected, chunk,
+		`{apiVersion: apps/v1, kind: Deployment, metadata: {name: piraeus-operator-controller-manager, namespace: `+ns+
+			`}}`,
+		`{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: `+
+			`piraeus-operator-controller-manager}}`)
 	const admission = "/apis/admissionregistration.k8s.io/v1/"
-	for kind, path := range map[string]string{"ValidatingAdmissionPolicy": "validatingadmissionpolicies", "ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings"} {
+	for kind, path := range map[string]string{
+		"ValidatingAdmissionPolicy":        "validatingadmissionpolicies",
+		"ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings",
+	} {
 		l.waitFor(admission+path+"/"+guardName, guardFinalizer)
-		l.check(l.Delete(l.t.Context(), l.parse(`{apiVersion: admissionregistration.k8s.io/v1, kind: `+kind+`, metadata: {name: `+guardName+`}}`)))
+		l.check(l.Delete(l.t.Context(),
+			l.parse(`{apiVersion: admissionregistration.k8s.io/v1, kind: `+kind+`, metadata: {name: `+guardName+`}}`)))
 		l.waitFor(admission+path+"/"+guardName, "deletionTimestamp")
 	}
 	for _, text := range protected {
 		kubetest.Eventually(l.t, "delete them first", deletion(text))
 	}
 	account := rest.ImpersonationConfig{UserName: "system:serviceaccount:" + ns + ":linstor-controller"}
-	controller, err := client.New(&rest.Config{Host: l.server, Impersonate: account}, client.Options{Scheme: l.Scheme()})
+	controller, err := client.New(&rest.Config{
+		Host:        l.server,
+		Impersonate: account,
+	}, client.Options{Scheme: l.Scheme()})
 	l.check(err)
 	l.check(controller.Delete(l.t.Context(), l.parse(chunk)))
 	kubetest.Eventually(l.t, "<nil>", deletion(`{apiVersion: v1, kind: Namespace, metadata: {name: kube-node-lease}}`))
-	l.check(l.apply(`{kind: LinstorCluster, metadata: {name: linstor-op, annotations: {holdfast.storage/uninstall: "true"}}}`))
+	l.check(l.apply(`{kind: LinstorCluster, metadata: {name: linstor-op, annotations: ` +
+		`{holdfast.storage/uninstall: "true"}}}`))
 	kubetest.Eventually(l.t, "<nil>", deletion(protected[0]))
 	l.waitFor(admission+"validatingadmissionpolicies/"+guardName, "NotFound")
 }

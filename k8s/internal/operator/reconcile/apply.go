@@ -38,9 +38,21 @@ func clusterKinds() []schema.GroupVersionKind {
 	return []schema.GroupVersionKind{
 		{Group: "apps", Version: "v1", Kind: "Deployment"}, {Group: "apps", Version: "v1", Kind: "DaemonSet"},
 		{Version: "v1", Kind: "Service"}, {Version: "v1", Kind: "ConfigMap"}, {Version: "v1", Kind: "ServiceAccount"},
-		{Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "ClusterRole"}, {Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "ClusterRoleBinding"},
-		{Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "Role"}, {Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "RoleBinding"},
-		{Group: "storage.k8s.io", Version: "v1", Kind: "CSIDriver"}, {Group: "networking.k8s.io", Version: "v1", Kind: "NetworkPolicy"},
+		{
+			Group:   "rbac.authorization.k8s.io",
+			Version: "v1",
+			Kind:    "ClusterRole",
+		}, {Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "ClusterRoleBinding"},
+		{
+			Group:   "rbac.authorization.k8s.io",
+			Version: "v1",
+			Kind:    "Role",
+		}, {Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "RoleBinding"},
+		{
+			Group:   "storage.k8s.io",
+			Version: "v1",
+			Kind:    "CSIDriver",
+		}, {Group: "networking.k8s.io", Version: "v1", Kind: "NetworkPolicy"},
 		{Group: "policy", Version: "v1", Kind: "PodDisruptionBudget"},
 	}
 }
@@ -48,7 +60,11 @@ func clusterKinds() []schema.GroupVersionKind {
 // optionalKinds returns the kinds that are created and pruned in the same way, but are not installed in every
 // cluster.
 func optionalKinds() []schema.GroupVersionKind {
-	return []schema.GroupVersionKind{{Group: "cert-manager.io", Version: "v1", Kind: "Certificate"}, {Group: "cilium.io", Version: "v2", Kind: "CiliumNetworkPolicy"}}
+	return []schema.GroupVersionKind{{
+		Group:   "cert-manager.io",
+		Version: "v1",
+		Kind:    "Certificate",
+	}, {Group: "cilium.io", Version: "v2", Kind: "CiliumNetworkPolicy"}}
 }
 
 // reapplyInterval is how long applied objects are assumed to be unchanged, unless a workload has changed.
@@ -61,7 +77,10 @@ type appliedState struct {
 
 // applyIfChanged calls applyAll if the desired objects or the owner's workloads have changed, so that an idle
 // cluster puts no load on the API server.
-func (r *Common) applyIfChanged(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
+func (r *Common) applyIfChanged(
+	ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind,
+	want []*unstructured.Unstructured,
+) error {
 	if r.applied == nil {
 		return r.applyAll(ctx, owner, instance, kinds, want)
 	}
@@ -84,7 +103,9 @@ func (r *Common) applyIfChanged(ctx context.Context, owner client.Object, instan
 
 // fingerprint hashes the desired objects and the generations of the owner's workloads, which the operator
 // watches.
-func (r *Common) fingerprint(ctx context.Context, owner client.Object, want []*unstructured.Unstructured) (sum [sha256.Size]byte, err error) {
+func (r *Common) fingerprint(
+	ctx context.Context, owner client.Object, want []*unstructured.Unstructured,
+) (sum [sha256.Size]byte, err error) {
 	generations := map[types.UID]int64{}
 	for _, kind := range []string{"DeploymentList", "DaemonSetList"} {
 		list := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: kind}}
@@ -105,7 +126,8 @@ func (r *Common) fingerprint(ctx context.Context, owner client.Object, want []*u
 // selector, as left by the Piraeus operator, is deleted and recreated.
 func (r *Common) applyOne(ctx context.Context, owner client.Object, u *unstructured.Unstructured) error {
 	apply := func() error {
-		return r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(fieldManager), client.ForceOwnership)
+		return r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(fieldManager),
+			client.ForceOwnership)
 	}
 	err := apply()
 	if !isImmutableSelectorError(err) {
@@ -144,7 +166,10 @@ func (r *Common) applyEach(ctx context.Context, owner client.Object, want []*uns
 }
 
 // applyAll applies the desired objects of an owner, and prunes its other objects of the given kinds.
-func (r *Common) applyAll(ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind, want []*unstructured.Unstructured) error {
+func (r *Common) applyAll(
+	ctx context.Context, owner client.Object, instance string, kinds []schema.GroupVersionKind,
+	want []*unstructured.Unstructured,
+) error {
 	desired := map[string]bool{}
 	id := func(u *unstructured.Unstructured) string {
 		return u.GetKind() + "/" + u.GetNamespace() + "/" + u.GetName()
@@ -162,7 +187,10 @@ func (r *Common) applyAll(ctx context.Context, owner client.Object, instance str
 		if isClusterScoped(kind) {
 			opts.Namespace = ""
 		}
-		client.MatchingLabels{"app.kubernetes.io/managed-by": "piraeus-operator", "app.kubernetes.io/instance": instance}.ApplyToList(&opts)
+		client.MatchingLabels{
+			"app.kubernetes.io/managed-by": "piraeus-operator",
+			"app.kubernetes.io/instance":   instance,
+		}.ApplyToList(&opts)
 		if err := r.List(ctx, list, &opts); err != nil && !meta.IsNoMatchError(err) {
 			return fmt.Errorf("cannot list %s objects: %w", kind.Kind, err)
 		}

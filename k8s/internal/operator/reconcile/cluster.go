@@ -68,7 +68,8 @@ func (r *Cluster) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result,
 	}
 	if other := c.Annotations[namespaceAnnotation]; other != "" && other != r.Namespace {
 		return ctrl.Result{}, r.recordEvent(ctx, c, corev1.EventTypeWarning, "SecondOperator",
-			"the operator in namespace "+other+" manages this cluster and has its database; uninstall the operator in namespace "+r.Namespace+", which is inactive")
+			"the operator in namespace "+other+" manages this cluster and has its database; "+
+				"uninstall the operator in namespace "+r.Namespace+", which is inactive")
 	}
 	before := c.Status.DeepCopy()
 	var configureErr error
@@ -136,9 +137,18 @@ func (r *Common) renderCluster(ctx context.Context, c *v1.LinstorCluster) ([]*un
 	if err != nil {
 		return nil, err
 	}
-	settings := manifest.Settings{Namespace: r.Namespace, Instance: c.Name, Images: r.Images, Operator: r.Operator, Snapshots: snapshots,
-		LocalDatabase: slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Labels[controllerNodeLabel] == "true" }),
-		NodeSources:   plan.NodeSources(nodes.Items), Network: network}
+	settings := manifest.Settings{
+		Namespace: r.Namespace,
+		Instance:  c.Name,
+		Images:    r.Images,
+		Operator:  r.Operator,
+		Snapshots: snapshots,
+		LocalDatabase: slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool {
+			return n.Labels[controllerNodeLabel] == "true"
+		}),
+		NodeSources: plan.NodeSources(nodes.Items),
+		Network:     network,
+	}
 	if snapshots {
 		if settings.SnapshotSecrets, err = r.snapshotSecrets(ctx); err != nil {
 			return nil, err
@@ -174,7 +184,10 @@ func (r *Cluster) ensureAdminToken(ctx context.Context) error {
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
-	s = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: tokenSecret}, StringData: map[string]string{"token": rand.Text() + rand.Text()}}
+	s = &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: tokenSecret},
+		StringData: map[string]string{"token": rand.Text() + rand.Text()},
+	}
 	if err := r.Create(ctx, s); err != nil {
 		return fmt.Errorf("cannot create the secret %s: %w", tokenSecret, err)
 	}
@@ -194,7 +207,9 @@ func (r *Cluster) reconcileSatellites(ctx context.Context, c *v1.LinstorCluster,
 	eligible, applied := map[string]bool{}, map[string][]string{}
 	var errs []error
 	for _, n := range nodes {
-		hasSatellite := slices.ContainsFunc(have.Items, func(s v1.LinstorSatellite) bool { return s.Name == n.Name && s.DeletionTimestamp == nil })
+		hasSatellite := slices.ContainsFunc(have.Items, func(s v1.LinstorSatellite) bool {
+			return s.Name == n.Name && s.DeletionTimestamp == nil
+		})
 		ok, err := plan.IsEligible(&c.Spec, &n, hasSatellite)
 		if err != nil {
 			return err
@@ -228,7 +243,8 @@ func (r *Cluster) deselect(ctx context.Context, c *v1.LinstorCluster, s *v1.Lins
 		return fmt.Errorf("cannot annotate the satellite of node %s: %w", s.Name, err)
 	}
 	err := r.recordEvent(ctx, c, corev1.EventTypeNormal, "SatelliteRemovalPlanned",
-		"node "+s.Name+" was deleted, or no longer matches nodeSelector, nodeAffinity and tolerations; its satellite is removed with the deletion policy "+s.Spec.DeletionPolicy)
+		"node "+s.Name+" was deleted, or no longer matches nodeSelector, nodeAffinity and tolerations; "+
+			"its satellite is removed with the deletion policy "+s.Spec.DeletionPolicy)
 	if err != nil {
 		return err
 	}
@@ -249,7 +265,9 @@ func (r *Cluster) applySatellite(ctx context.Context, c *v1.LinstorCluster, node
 }
 
 // updateConfigStatus records in each configuration the satellites to which it applies.
-func (r *Cluster) updateConfigStatus(ctx context.Context, configs []v1.LinstorSatelliteConfiguration, applied map[string][]string) error {
+func (r *Cluster) updateConfigStatus(
+	ctx context.Context, configs []v1.LinstorSatelliteConfiguration, applied map[string][]string,
+) error {
 	var errs []error
 	for _, cfg := range configs {
 		before := cfg.Status.DeepCopy()

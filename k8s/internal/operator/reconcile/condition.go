@@ -30,7 +30,13 @@ func (q queuedError) Error() string {
 
 // setCondition sets a condition to true if err is nil, and otherwise to false with the text of err.
 func setCondition(c *v1.Conditions, generation int64, conditionType string, err error, message string) {
-	next := metav1.Condition{Type: conditionType, Status: metav1.ConditionTrue, Reason: v1.ReasonAsExpected, Message: cmp.Or(message, "as expected"), ObservedGeneration: generation}
+	next := metav1.Condition{
+		Type:               conditionType,
+		Status:             metav1.ConditionTrue,
+		Reason:             v1.ReasonAsExpected,
+		Message:            cmp.Or(message, "as expected"),
+		ObservedGeneration: generation,
+	}
 	if err != nil {
 		next.Status, next.Reason, next.Message = metav1.ConditionFalse, v1.ReasonError, describeError(err)
 		var (
@@ -50,7 +56,8 @@ func setCondition(c *v1.Conditions, generation int64, conditionType string, err 
 // describeError returns the text of an error with its correction. If errors were joined with one per line,
 // each gets its own correction.
 func describeError(err error) string {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) == strings.Count(err.Error(), "\n")+1 {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok &&
+		len(joined.Unwrap()) == strings.Count(err.Error(), "\n")+1 {
 		var lines []string
 		for _, inner := range joined.Unwrap() {
 			lines = append(lines, describeError(inner))

@@ -31,8 +31,11 @@ func (r *Common) adminToken(ctx context.Context) (string, error) {
 	return string(s.Data["token"]), nil
 }
 
-// connectWith returns a client with a token and, if withCertificate is set and the API has TLS, the operator's certificate.
-func (r *Common) connectWith(ctx context.Context, c v1.ClusterReference, token string, withCertificate bool) (*storage.Client, error) {
+// connectWith returns a client with a token and, if withCertificate is set and the API has TLS, the
+// operator's certificate.
+func (r *Common) connectWith(
+	ctx context.Context, c v1.ClusterReference, token string, withCertificate bool,
+) (*storage.Client, error) {
 	address := "http://linstor-controller." + r.Namespace + ".svc:3370"
 	var conf *tls.Config
 	if c.ClientSecretName != "" {
@@ -66,9 +69,14 @@ func (r *Common) tlsConfig(ctx context.Context, c v1.ClusterReference) (*tls.Con
 	if err != nil {
 		return nil, err
 	}
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	conf := &tls.Config{
+		MinVersion:   tls.VersionTLS12,
+		Certificates: []tls.Certificate{pair},
+		RootCAs:      x509.NewCertPool(),
+	}
 	if !conf.RootCAs.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("apiTLS: no CA certificate in PEM format found; put it in the key ca.crt of secret %s, or name another object in caReference", clientSecret.Name)
+		return nil, fmt.Errorf("apiTLS: no CA certificate in PEM format found; put it in the key ca.crt of secret %s, "+
+			"or name another object in caReference", clientSecret.Name)
 	}
 	return conf, nil
 }

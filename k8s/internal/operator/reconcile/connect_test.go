@@ -28,7 +28,8 @@ func TestAPICertificates(t *testing.T) {
 	b.Storage = func(address, _ string, c *tls.Config) (*storage.Client, error) {
 		return storage.New(storage.Config{Controllers: []string{address}, TLS: c})
 	}
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {apiTLS: {}, externalController: {url: "`+server.URL+`"}}}`))
+	b.create(parseYAML[v1.LinstorCluster](t,
+		`{metadata: {name: linstorcluster}, spec: {apiTLS: {}, externalController: {url: "`+server.URL+`"}}}`))
 	available := func() *metav1.Condition {
 		_, _ = (&Cluster{Common: b.Common}).Reconcile(t.Context(), request("linstorcluster"))
 		c := &v1.LinstorCluster{}
@@ -43,8 +44,11 @@ func TestAPICertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	crt := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "linstor-client-tls"}, Data: map[string][]byte{
-		"ca.crt": crt, "tls.crt": crt, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})}})
+	b.create(&corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "linstor-client-tls"},
+		Data: map[string][]byte{
+			"ca.crt": crt, "tls.crt": crt, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})},
+	})
 	b.startPods()
 	if c := available(); c.Status != metav1.ConditionTrue {
 		t.Errorf("with the secret, the condition is %+v", c)
@@ -55,7 +59,10 @@ func TestReplacedTokenIsRevoked(t *testing.T) {
 	b := newFixture(t)
 	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
 	b.reconcileAll()
-	if err := b.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: poolsSecret}}); err != nil {
+	if err := b.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
+		Namespace: ns,
+		Name:      poolsSecret,
+	}}); err != nil {
 		t.Fatal(err)
 	}
 	b.reconcileAll()

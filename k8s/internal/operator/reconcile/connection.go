@@ -30,7 +30,9 @@ func (r *Connections) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Resul
 		return ctrl.Result{}, fmt.Errorf("cannot list the node connections: %w", err)
 	}
 	slices.SortFunc(all.Items, func(a, b v1.LinstorNodeConnection) int { return cmp.Compare(a.Name, b.Name) })
-	active := slices.DeleteFunc(slices.Clone(all.Items), func(c v1.LinstorNodeConnection) bool { return c.DeletionTimestamp != nil })
+	active := slices.DeleteFunc(slices.Clone(all.Items), func(c v1.LinstorNodeConnection) bool {
+		return c.DeletionTimestamp != nil
+	})
 	errs := []error{r.applyConnections(ctx, active)}
 	for _, c := range active {
 		before := c.Status.DeepCopy()
@@ -73,7 +75,8 @@ func (r *Connections) applyConnections(ctx context.Context, connections []v1.Lin
 	}
 	for i, a := range names {
 		for _, b := range names[i+1:] {
-			if err := updatePair(ctx, c, have, a, b, plan.ConnectionProps(connections, a, b, labels[a], labels[b])); err != nil {
+			if err := updatePair(ctx, c, have, a, b,
+				plan.ConnectionProps(connections, a, b, labels[a], labels[b])); err != nil {
 				return err
 			}
 		}
@@ -81,7 +84,9 @@ func (r *Connections) applyConnections(ctx context.Context, connections []v1.Lin
 	return nil
 }
 
-func updatePair(ctx context.Context, c *storage.Client, all []api.NodeConnection, a, b string, want map[string]string) error {
+func updatePair(
+	ctx context.Context, c *storage.Client, all []api.NodeConnection, a, b string, want map[string]string,
+) error {
 	have := map[string]string{}
 	for _, n := range all {
 		forward := n.NodeA == a && n.NodeB == b
@@ -97,7 +102,10 @@ func updatePair(ctx context.Context, c *storage.Client, all []api.NodeConnection
 	if len(set)+len(remove) == 0 {
 		return nil
 	}
-	if _, err := c.Connections.ModifyNodes(ctx, a, b, api.NodeConnectionModify{OverrideProps: set, DeleteProps: remove}); err != nil {
+	if _, err := c.Connections.ModifyNodes(ctx, a, b, api.NodeConnectionModify{
+		OverrideProps: set,
+		DeleteProps:   remove,
+	}); err != nil {
 		return fmt.Errorf("cannot update the connection between %s and %s: %w", a, b, err)
 	}
 	return nil

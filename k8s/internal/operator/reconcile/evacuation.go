@@ -22,9 +22,14 @@ func setEvacuationConditions(s *v1.LinstorSatellite, err error) error {
 
 // startEvacuation asks the controller to move a node's replicas, once it is the node's turn and its pods have
 // left.
-func (r *Satellite) startEvacuation(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node, limit int32) error {
+func (r *Satellite) startEvacuation(
+	ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node, limit int32,
+) error {
 	if n.ConnectionStatus != "ONLINE" {
-		return waitingError{"the satellite is " + n.ConnectionStatus + "; start the node, or have it replaced with 'kubectl delete node " + s.Name + "'"}
+		return waitingError{
+			"the satellite is " + n.ConnectionStatus +
+				"; start the node, or have it replaced with 'kubectl delete node " + s.Name + "'",
+		}
 	}
 	all := &v1.LinstorSatelliteList{}
 	if err := r.List(ctx, all); err != nil {
@@ -37,7 +42,8 @@ func (r *Satellite) startEvacuation(ctx context.Context, c *storage.Client, s *v
 	if err != nil {
 		return err
 	}
-	if blocker := plan.EvacuationBlocker(replicas, s.Name, s.Spec.EvacuationStrategy, time.Since(s.DeletionTimestamp.Time)); blocker != "" {
+	if blocker := plan.EvacuationBlocker(replicas, s.Name, s.Spec.EvacuationStrategy,
+		time.Since(s.DeletionTimestamp.Time)); blocker != "" {
 		return waitingError{blocker}
 	}
 	if err := markRetired(ctx, c, s.Name); err != nil {
@@ -56,14 +62,20 @@ func finishEvacuation(ctx context.Context, c *storage.Client, node string) error
 		return fmt.Errorf("cannot list the remaining resources on node %s: %w", node, err)
 	}
 	if len(remaining) > 0 {
-		return waitingError{fmt.Sprintf("%d resources are still on the node, such as %s; run 'linstor node evacuate %s' for details", len(remaining), remaining[0].Name, node)}
+		return waitingError{
+			fmt.Sprintf("%d resources are still on the node, such as %s; run 'linstor node evacuate %s' for details",
+				len(remaining), remaining[0].Name, node),
+		}
 	}
 	snapshots, err := c.Snapshots.View(ctx, storage.Filter("nodes", node))
 	if err != nil {
 		return fmt.Errorf("cannot list the snapshots on node %s: %w", node, err)
 	}
 	if len(snapshots) > 0 {
-		return waitingError{fmt.Sprintf("%d snapshots are still on the node, such as %s; snapshots cannot be moved, so delete them", len(snapshots), snapshots[0].Name)}
+		return waitingError{
+			fmt.Sprintf("%d snapshots are still on the node, such as %s; snapshots cannot be moved, so delete them",
+				len(snapshots), snapshots[0].Name),
+		}
 	}
 	if _, err := c.Nodes.Delete(ctx, node); err != nil && !storage.IsNotFound(err) {
 		return fmt.Errorf("cannot delete node %s: %w", node, err)

@@ -18,18 +18,31 @@ func (r *Common) recordEvent(ctx context.Context, obj client.Object, eventType, 
 	if err != nil {
 		return fmt.Errorf("cannot record event %s: %w", reason, err)
 	}
-	return kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: eventType, Reason: reason, Message: message,
-		Object: corev1.ObjectReference{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind, Name: obj.GetName(), UID: obj.GetUID()}})
+	return kube.RecordEvent(ctx, r.Client, kube.Event{
+		Component: "holdfast-operator",
+		Type:      eventType,
+		Reason:    reason,
+		Message:   message,
+		Object: corev1.ObjectReference{
+			APIVersion: kind.GroupVersion().String(),
+			Kind:       kind.Kind,
+			Name:       obj.GetName(),
+			UID:        obj.GetUID(),
+		},
+	})
 }
 
 // announceAndRun performs a request to the storage controller as a dry run, publishes the plan as an event,
 // and then performs it for real. If the event cannot be recorded, the request is not performed.
-func (r *Common) announceAndRun(ctx context.Context, obj client.Object, reason, cause string, send func(...storage.Option) (*storage.Reply, error)) error {
+func (r *Common) announceAndRun(
+	ctx context.Context, obj client.Object, reason, cause string, send func(...storage.Option) (*storage.Reply, error),
+) error {
 	preview, err := send(storage.DryRun())
 	if err != nil {
 		return err
 	}
-	if err := r.recordEvent(ctx, obj, corev1.EventTypeNormal, reason, cause+". Plan: "+plan.Summary(preview.Plan)); err != nil {
+	if err := r.recordEvent(ctx, obj, corev1.EventTypeNormal, reason,
+		cause+". Plan: "+plan.Summary(preview.Plan)); err != nil {
 		return err
 	}
 	_, err = send()

@@ -43,7 +43,8 @@ func (r *Satellite) publishFingerprint(ctx context.Context, c *storage.Client, s
 		return waitingError{"the controller cannot be reached: " + err.Error()}
 	}
 	if version.Cluster == "" {
-		return errors.New("the controller reports no cluster fingerprint, which the satellites need; upgrade it to the operator's version of Holdfast")
+		return errors.New("the controller reports no cluster fingerprint, which the satellites need; " +
+			"upgrade it to the operator's version of Holdfast")
 	}
 	m := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: clusterConfigMap}}
 	op, err := controllerutil.CreateOrUpdate(ctx, r.Client, m, func() error {
@@ -56,6 +57,8 @@ func (r *Satellite) publishFingerprint(ctx context.Context, c *storage.Client, s
 	if op != controllerutil.OperationResultUpdated {
 		return nil
 	}
-	return r.recordEvent(ctx, s, corev1.EventTypeWarning, "ClusterChanged", "the controller has a new database, which belongs to cluster "+version.Cluster+
-		"; new satellites accept it once their pods have restarted, and satellites of the previous cluster reject it")
+	return r.recordEvent(ctx, s, corev1.EventTypeWarning, "ClusterChanged",
+		"the controller has a new database, which belongs to cluster "+version.Cluster+
+			"; new satellites accept it once their pods have restarted, "+
+			"and satellites of the previous cluster reject it")
 }

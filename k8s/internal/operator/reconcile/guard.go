@@ -60,7 +60,8 @@ func (r *Guard) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, err
 }
 
 func (r *Guard) protectPolicy(ctx context.Context, protect bool) error {
-	for _, o := range []client.Object{&admissionv1.ValidatingAdmissionPolicy{}, &admissionv1.ValidatingAdmissionPolicyBinding{}} {
+	for _, o := range []client.Object{&admissionv1.ValidatingAdmissionPolicy{},
+		&admissionv1.ValidatingAdmissionPolicyBinding{}} {
 		if err := r.setFinalizer(ctx, o, protect); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("cannot set the finalizer of the admission policy %s: %w", guardName, err)
 		}

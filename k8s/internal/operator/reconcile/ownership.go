@@ -40,7 +40,8 @@ func (r *Common) activeCluster(ctx context.Context) (*v1.LinstorCluster, error) 
 	}
 	return new(slices.MinFunc(all.Items, func(a, b v1.LinstorCluster) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time),
-			cmp.Compare(b.Annotations[namespaceAnnotation], a.Annotations[namespaceAnnotation]), cmp.Compare(a.Name, b.Name))
+			cmp.Compare(b.Annotations[namespaceAnnotation], a.Annotations[namespaceAnnotation]),
+			cmp.Compare(a.Name, b.Name))
 	})), nil
 }
 
@@ -52,7 +53,8 @@ func (r *Cluster) claim(ctx context.Context, c *v1.LinstorCluster) error {
 		return err
 	}
 	if first != nil && first.Name != c.Name {
-		return fmt.Errorf("LinstorCluster %s already exists, and only one is allowed; move the settings there and delete %s", first.Name, c.Name)
+		return fmt.Errorf("LinstorCluster %s already exists, and only one is allowed; "+
+			"move the settings there and delete %s", first.Name, c.Name)
 	}
 	if c.Annotations[namespaceAnnotation] != "" {
 		return nil
@@ -62,7 +64,9 @@ func (r *Cluster) claim(ctx context.Context, c *v1.LinstorCluster) error {
 		return err
 	}
 	if hasLinstorDB && c.Spec.ExternalController == nil && c.Annotations[importedAnnotation] != "true" {
-		return fmt.Errorf("this cluster has a LINSTOR database, and a new controller would know none of its volumes; import it as described in docs/howto/kubernetes-migration.md, then annotate the LinstorCluster with %s=true", importedAnnotation)
+		return fmt.Errorf("this cluster has a LINSTOR database, and a new controller would know none of its volumes; "+
+			"import it as described in docs/howto/kubernetes-migration.md, "+
+			"then annotate the LinstorCluster with %s=true", importedAnnotation)
 	}
 	return r.annotate(ctx, c, namespaceAnnotation, r.Namespace)
 }

@@ -20,7 +20,9 @@ const (
 
 // reconcilePools creates and updates the storage pools of a node. Pools that the operator created and that
 // are no longer desired are unregistered; their backing storage is kept.
-func (r *Satellite) reconcilePools(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, want []plan.Pool) error {
+func (r *Satellite) reconcilePools(
+	ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, want []plan.Pool,
+) error {
 	node := s.Name
 	have, err := c.StoragePools.List(ctx, node)
 	if err != nil {
@@ -28,7 +30,9 @@ func (r *Satellite) reconcilePools(ctx context.Context, c *storage.Client, s *v1
 	}
 	var errs []error
 	for _, p := range want {
-		i := slices.IndexFunc(have, func(h api.StoragePool) bool { return strings.EqualFold(h.StoragePoolName, p.Name) })
+		i := slices.IndexFunc(have, func(h api.StoragePool) bool {
+			return strings.EqualFold(h.StoragePoolName, p.Name)
+		})
 		if i < 0 {
 			err = r.createPool(ctx, c, s, p)
 		} else {
@@ -39,14 +43,18 @@ func (r *Satellite) reconcilePools(ctx context.Context, c *storage.Client, s *v1
 		}
 	}
 	for _, h := range have {
-		if h.Props[propManagedBy] == "" || slices.ContainsFunc(want, func(p plan.Pool) bool { return strings.EqualFold(h.StoragePoolName, p.Name) }) {
+		if h.Props[propManagedBy] == "" || slices.ContainsFunc(want, func(p plan.Pool) bool {
+			return strings.EqualFold(h.StoragePoolName, p.Name)
+		}) {
 			continue
 		}
 		remove := func(o ...storage.Option) (*storage.Reply, error) {
 			return c.StoragePools.Delete(ctx, node, h.StoragePoolName, o...)
 		}
-		if err := r.announceAndRun(ctx, s, "StoragePoolRemovalPlanned", "storage pool "+h.StoragePoolName+" is no longer in any configuration", remove); err != nil {
-			return fmt.Errorf("cannot unregister storage pool %s, which is no longer configured: %w", h.StoragePoolName, err)
+		if err := r.announceAndRun(ctx, s, "StoragePoolRemovalPlanned",
+			"storage pool "+h.StoragePoolName+" is no longer in any configuration", remove); err != nil {
+			return fmt.Errorf("cannot unregister storage pool %s, which is no longer configured: %w",
+				h.StoragePoolName, err)
 		}
 	}
 	return errors.Join(append(errs, checkPoolReports(ctx, c, node))...)
@@ -77,7 +85,8 @@ func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.Lin
 		in := p.Create
 		in.ProviderKind, in.DevicePaths, in.PoolName = api.ProviderKind(p.Provider), p.Devices, p.Backing
 		in.WithStoragePool = &api.PhysicalStorageStoragePoolCreate{Name: p.Name, Props: props}
-		err := r.announceAndRun(ctx, s, "StoragePoolPlanned", "storage pool "+p.Name+" will be created from "+strings.Join(p.Devices, ", "),
+		err := r.announceAndRun(ctx, s, "StoragePoolPlanned",
+			"storage pool "+p.Name+" will be created from "+strings.Join(p.Devices, ", "),
 			func(o ...storage.Option) (*storage.Reply, error) {
 				return c.PhysicalStorage.Create(ctx, s.Name, in, o...)
 			})
@@ -86,19 +95,27 @@ func (r *Satellite) createPool(ctx context.Context, c *storage.Client, s *v1.Lin
 		}
 	}
 	props[propBacking] = p.Backing
-	_, err := c.StoragePools.Create(ctx, s.Name, api.StoragePool{StoragePoolName: p.Name, ProviderKind: api.ProviderKind(p.Provider), Props: props})
+	_, err := c.StoragePools.Create(ctx, s.Name, api.StoragePool{
+		StoragePoolName: p.Name,
+		ProviderKind:    api.ProviderKind(p.Provider),
+		Props:           props,
+	})
 	return err
 }
 
 func updatePool(ctx context.Context, c *storage.Client, node string, p plan.Pool, have api.StoragePool) error {
 	if string(have.ProviderKind) != p.Provider || have.Props[propBacking] != p.Backing {
-		return fmt.Errorf("it already exists as %s on %s, but %s on %s is configured; it may contain volumes, so use another name for the new pool",
+		return fmt.Errorf("it already exists as %s on %s, but %s on %s is configured; it may contain volumes, "+
+			"so use another name for the new pool",
 			have.ProviderKind, have.Props[propBacking], p.Provider, p.Backing)
 	}
 	set, remove := diffProps(have.Props, p.Props)
 	if len(set)+len(remove) == 0 {
 		return nil
 	}
-	_, err := c.StoragePools.Modify(ctx, node, p.Name, api.StoragePoolDefinitionModify{OverrideProps: set, DeleteProps: remove})
+	_, err := c.StoragePools.Modify(ctx, node, p.Name, api.StoragePoolDefinitionModify{
+		OverrideProps: set,
+		DeleteProps:   remove,
+	})
 	return err
 }

@@ -64,16 +64,29 @@ func newFixture(t *testing.T, nodes ...string) *fixture {
 	}
 	// The fake client's typed converter fails on NetworkPolicies.
 	kube := fake.NewClientBuilder().WithScheme(s).WithTypeConverters(managedfields.NewDeducedTypeConverter())
-	b := &fixture{t: t, storage: storageClient, sim: c, Common: Common{Namespace: ns, Rendered: &manifest.Cache{},
-		Client: kube.WithStatusSubresource(&v1.LinstorCluster{}, &v1.LinstorSatellite{}, &v1.LinstorSatelliteConfiguration{}, &v1.LinstorNodeConnection{}).Build(),
+	b := &fixture{t: t, storage: storageClient, sim: c, Common: Common{
+		Namespace: ns,
+		Rendered:  &manifest.Cache{},
+		Client: kube.WithStatusSubresource(&v1.LinstorCluster{}, &v1.LinstorSatellite{},
+			&v1.LinstorSatelliteConfiguration{}, &v1.LinstorNodeConnection{}).Build(),
 		Storage: func(string, string, *tls.Config) (*storage.Client, error) {
 			return storage.New(storage.Config{Controllers: []string{server.URL}})
-		}}}
+		},
+	}}
 	for _, n := range nodes {
 		c.AddNode(n, 100<<20)
-		b.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n, Labels: map[string]string{"topology.kubernetes.io/zone": "zone-" + n}}})
-		b.create(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "satellite-" + n, Namespace: ns, Labels: map[string]string{manifest.NodeLabel: n}},
-			Status: corev1.PodStatus{Phase: corev1.PodRunning, PodIPs: []corev1.PodIP{{IP: c.Node(n).Address}}}})
+		b.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{
+			Name:   n,
+			Labels: map[string]string{"topology.kubernetes.io/zone": "zone-" + n},
+		}})
+		b.create(&corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{
+				Name:      "satellite-" + n,
+				Namespace: ns,
+				Labels:    map[string]string{manifest.NodeLabel: n},
+			},
+			Status: corev1.PodStatus{Phase: corev1.PodRunning, PodIPs: []corev1.PodIP{{IP: c.Node(n).Address}}},
+		})
 	}
 	return b
 }
@@ -124,7 +137,12 @@ func (b *fixture) startPods() {
 		b.t.Fatal(err)
 	}
 	for _, d := range all.Items {
-		d.Status = appsv1.DeploymentStatus{ObservedGeneration: d.Generation, Replicas: 1, UpdatedReplicas: 1, AvailableReplicas: 1}
+		d.Status = appsv1.DeploymentStatus{
+			ObservedGeneration: d.Generation,
+			Replicas:           1,
+			UpdatedReplicas:    1,
+			AvailableReplicas:  1,
+		}
 		if d.Spec.Template.Spec.Containers[0].Image == missingImage {
 			d.Status.Replicas = 2 // the old pod is still ready
 		}
@@ -148,9 +166,12 @@ func (b *fixture) get(name string, into client.Object) {
 // TestCluster checks that a minimal LinstorCluster and one configuration result in nodes with pools.
 func TestCluster(t *testing.T) {
 	b := newFixture(t, "n1", "n2")
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
-	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
-	b.create(parseYAML[v1.LinstorNodeConnection](t, `{metadata: {name: wan}, spec: {selector: [{matchLabels: [{key: topology.kubernetes.io/zone, op: NotSame}]}], properties: [{name: DrbdOptions/Net/protocol, value: A}]}}`))
+	b.create(parseYAML[v1.LinstorCluster](t,
+		`{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t,
+		`{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.create(parseYAML[v1.LinstorNodeConnection](t, `{metadata: {name: wan}, spec: {selector: [{matchLabels: [{key: `+
+		`topology.kubernetes.io/zone, op: NotSame}]}], properties: [{name: DrbdOptions/Net/protocol, value: A}]}}`))
 	b.reconcileAll()
 
 	c := &v1.LinstorCluster{}
@@ -165,7 +186,8 @@ func TestCluster(t *testing.T) {
 	}
 	n, err := b.storage.Nodes.Get(t.Context(), "n1")
 	online := err == nil && n.ConnectionStatus == "ONLINE"
-	if !online || n.Props["Aux/topology/topology.kubernetes.io/zone"] != "zone-n1" || n.NetInterfaces[0].Name != "default-ipv4" {
+	if !online || n.Props["Aux/topology/topology.kubernetes.io/zone"] != "zone-n1" ||
+		n.NetInterfaces[0].Name != "default-ipv4" {
 		t.Errorf("the node is %+v, %v", n, err)
 	}
 	p, err := b.storage.StoragePools.Get(t.Context(), "n2", "pool1")
@@ -187,7 +209,10 @@ func TestCluster(t *testing.T) {
 func TestFingerprintIsPublished(t *testing.T) {
 	b := newFixture(t)
 	b.create(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}})
-	configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: clusterConfigMap, Namespace: ns}, Data: map[string]string{"fingerprint": "old"}}
+	configMap := &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{Name: clusterConfigMap, Namespace: ns},
+		Data:       map[string]string{"fingerprint": "old"},
+	}
 	b.create(configMap)
 	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}}`))
 	b.reconcileAll()
@@ -227,7 +252,8 @@ func TestOptionalKindsArePruned(t *testing.T) {
 		if err := b.applyAll(t.Context(), owner, owner.Name, clusterKinds(), want); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Get(t.Context(), client.ObjectKeyFromObject(policy), policy.DeepCopy()); (err == nil) != (want != nil) {
+		if err := b.Get(t.Context(), client.ObjectKeyFromObject(policy),
+			policy.DeepCopy()); (err == nil) != (want != nil) {
 			t.Errorf("with %d desired objects, getting the policy returned %v", len(want), err)
 		}
 	}
@@ -237,10 +263,13 @@ func TestOptionalKindsArePruned(t *testing.T) {
 // specified them, and that other settings are kept.
 func TestRemovedSettingsAreReverted(t *testing.T) {
 	b := newFixture(t, "n1")
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
-	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.create(parseYAML[v1.LinstorCluster](t,
+		`{metadata: {name: linstorcluster}, spec: {properties: [{name: Aux/a, value: b}]}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t,
+		`{metadata: {name: pools}, spec: {storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
 	b.reconcileAll()
-	if _, err := b.storage.Controller.Modify(t.Context(), api.ControllerPropsModify{OverrideProps: map[string]string{"Aux/other": "1"}}); err != nil {
+	if _, err := b.storage.Controller.Modify(t.Context(),
+		api.ControllerPropsModify{OverrideProps: map[string]string{"Aux/other": "1"}}); err != nil {
 		t.Fatal(err)
 	}
 	c := &v1.LinstorCluster{}
@@ -249,7 +278,8 @@ func TestRemovedSettingsAreReverted(t *testing.T) {
 	if err := b.Update(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Delete(t.Context(), parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}}`)); err != nil {
+	if err := b.Delete(t.Context(),
+		parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}}`)); err != nil {
 		t.Fatal(err)
 	}
 	b.reconcileAll()
@@ -266,17 +296,24 @@ func TestRemovedSettingsAreReverted(t *testing.T) {
 // nodes.
 func TestEvacuation(t *testing.T) {
 	b := newFixture(t, "n1", "n2", "n3")
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeAffinity: {nodeSelectorTerms: [{matchExpressions: [{key: leave, operator: DoesNotExist}]}]}}}`))
-	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.create(parseYAML[v1.LinstorCluster](t,
+		`{metadata: {name: linstorcluster}, spec: {nodeAffinity: {nodeSelectorTerms: [{matchExpressions: [{key: `+
+			`leave, operator: DoesNotExist}]}]}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t,
+		`{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: `+
+			`{directory: /pool}}]}}`))
 	b.reconcileAll()
-	if _, err := b.storage.ResourceDefinitions.Create(t.Context(), api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "web"}}); err != nil {
+	if _, err := b.storage.ResourceDefinitions.Create(t.Context(),
+		api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "web"}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.storage.VolumeDefinitions.Create(t.Context(), "web", api.VolumeDefinitionCreate{VolumeDefinition: &api.VolumeDefinition{SizeKiB: 10240}}); err != nil {
+	if _, err := b.storage.VolumeDefinitions.Create(t.Context(), "web",
+		api.VolumeDefinitionCreate{VolumeDefinition: &api.VolumeDefinition{SizeKiB: 10240}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range []string{"n1", "n2"} {
-		if _, err := b.storage.Resources.MakeAvailable(t.Context(), "web", n, api.ResourceMakeAvailable{Diskful: true}); err != nil {
+		if _, err := b.storage.Resources.MakeAvailable(t.Context(), "web", n,
+			api.ResourceMakeAvailable{Diskful: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -316,11 +353,17 @@ func TestEvacuation(t *testing.T) {
 // corrected.
 func TestEvacuationCanceled(t *testing.T) {
 	b := newFixture(t, "n1")
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
-	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.create(parseYAML[v1.LinstorCluster](t,
+		`{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t,
+		`{metadata: {name: pools}, spec: {deletionPolicy: Evacuate, storagePools: [{name: pool1, fileThinPool: `+
+			`{directory: /pool}}]}}`))
 	b.reconcileAll()
-	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
-		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))}})
+	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{
+		ResourceDefinitionName: "web",
+		VolumeSizes:            []int64{4096},
+		SelectFilter:           &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))},
+	})
 	for _, zone := range []string{"typo", "zone-n1"} {
 		n := &corev1.Node{}
 		b.get("n1", n)
@@ -329,7 +372,8 @@ func TestEvacuationCanceled(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.reconcileAll()
-		if got, err := b.storage.Nodes.Get(t.Context(), "n1"); err != nil || slices.Contains(got.Flags, "EVACUATE") != (zone == "typo") {
+		if got, err := b.storage.Nodes.Get(t.Context(), "n1"); err != nil ||
+			slices.Contains(got.Flags, "EVACUATE") != (zone == "typo") {
 			t.Errorf("in zone %s the node has the flags %v, %v", zone, got.Flags, err)
 		}
 	}
@@ -339,11 +383,17 @@ func TestEvacuationCanceled(t *testing.T) {
 // replica of a volume.
 func TestDeletionKeepsLastReplica(t *testing.T) {
 	b := newFixture(t, "n1")
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
-	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t, `{metadata: {name: pools}, spec: {deletionPolicy: Delete, storagePools: [{name: pool1, fileThinPool: {directory: /pool}}]}}`))
+	b.create(parseYAML[v1.LinstorCluster](t,
+		`{metadata: {name: linstorcluster}, spec: {nodeSelector: {topology.kubernetes.io/zone: zone-n1}}}`))
+	b.create(parseYAML[v1.LinstorSatelliteConfiguration](t,
+		`{metadata: {name: pools}, spec: {deletionPolicy: Delete, storagePools: [{name: pool1, fileThinPool: `+
+			`{directory: /pool}}]}}`))
 	b.reconcileAll()
-	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{ResourceDefinitionName: "web", VolumeSizes: []int64{4096},
-		SelectFilter: &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))}})
+	b.sim.Must("POST", "/v1/resource-groups/DfltRscGrp/spawn", api.ResourceGroupSpawn{
+		ResourceDefinitionName: "web",
+		VolumeSizes:            []int64{4096},
+		SelectFilter:           &api.AutoSelectFilter{PlaceCount: new(api.FlexInt(1))},
+	})
 	n := &corev1.Node{}
 	b.get("n1", n)
 	n.Labels["topology.kubernetes.io/zone"] = "typo"
@@ -355,7 +405,8 @@ func TestDeletionKeepsLastReplica(t *testing.T) {
 		b.reconcileAll()
 		s := &v1.LinstorSatellite{}
 		b.get("n1", s)
-		if c := meta.FindStatusCondition(s.Status.Conditions.Conditions, v1.SatelliteDeleted); c == nil || !strings.Contains(c.Message, want) {
+		if c := meta.FindStatusCondition(s.Status.Conditions.Conditions, v1.SatelliteDeleted); c == nil ||
+			!strings.Contains(c.Message, want) {
 			t.Errorf("the condition is %+v, want %q", c, want)
 		}
 	}

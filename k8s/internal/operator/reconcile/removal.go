@@ -30,7 +30,9 @@ func retainsNode(s *v1.LinstorSatellite) bool {
 }
 
 // finalize carries out the deletion policy, and removes the finalizer when that is done.
-func (r *Satellite) finalize(ctx context.Context, s *v1.LinstorSatellite, before *v1.LinstorSatelliteStatus) (ctrl.Result, error) {
+func (r *Satellite) finalize(
+	ctx context.Context, s *v1.LinstorSatellite, before *v1.LinstorSatelliteStatus,
+) (ctrl.Result, error) {
 	if !controllerutil.ContainsFinalizer(s, satelliteFinalizer) {
 		return ctrl.Result{}, nil
 	}
@@ -84,7 +86,9 @@ func (r *Satellite) applyDeletionPolicy(ctx context.Context, s *v1.LinstorSatell
 	return setEvacuationConditions(s, finishEvacuation(ctx, c, s.Name))
 }
 
-func (r *Satellite) isEligibleAgain(ctx context.Context, cluster *v1.LinstorCluster, s *v1.LinstorSatellite) (bool, error) {
+func (r *Satellite) isEligibleAgain(
+	ctx context.Context, cluster *v1.LinstorCluster, s *v1.LinstorSatellite,
+) (bool, error) {
 	node := &corev1.Node{}
 	if err := r.Get(ctx, client.ObjectKeyFromObject(s), node); err != nil || s.Annotations[deselectedAnnotation] == "" {
 		return false, client.IgnoreNotFound(err)
@@ -94,7 +98,9 @@ func (r *Satellite) isEligibleAgain(ctx context.Context, cluster *v1.LinstorClus
 
 // declareLost stops the satellite, because the controller does not accept an online node as lost, and then
 // declares the node lost.
-func (r *Satellite) declareLost(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node, cause string) error {
+func (r *Satellite) declareLost(
+	ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, n api.Node, cause string,
+) error {
 	if err := r.applyIfChanged(ctx, s, s.Spec.ClusterRef.Name, satelliteKinds(), nil); err != nil {
 		return err
 	}
@@ -160,7 +166,10 @@ func checkReplaced(ctx context.Context, c *storage.Client, replicas []api.Resour
 			return fmt.Errorf("cannot get the resource group of volume %s: %w", name, err)
 		}
 		if f := g.SelectFilter; f != nil && f.PlaceCount != nil && upToDate[name] < int(*f.PlaceCount) {
-			return waitingError{fmt.Sprintf("the node was deleted, and volume %s has %d of %d replicas; add a node, or accept fewer replicas with 'linstor node lost %s'", name, upToDate[name], *f.PlaceCount, node)}
+			return waitingError{
+				fmt.Sprintf("the node was deleted, and volume %s has %d of %d replicas; add a node, "+
+					"or accept fewer replicas with 'linstor node lost %s'", name, upToDate[name], *f.PlaceCount, node),
+			}
 		}
 	}
 	return nil

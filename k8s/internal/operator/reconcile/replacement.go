@@ -23,7 +23,9 @@ const propRetired = "Aux/piraeus.io/retired"
 
 // evictDeletedNodes evicts the storage nodes whose Kubernetes node was deleted, as happens when a node group
 // replaces a host. The controller then places new replicas; the eviction itself deletes nothing.
-func (r *Cluster) evictDeletedNodes(ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, nodes []api.Node) error {
+func (r *Cluster) evictDeletedNodes(
+	ctx context.Context, c *storage.Client, cluster *v1.LinstorCluster, nodes []api.Node,
+) error {
 	var errs []error
 	for _, n := range nodes {
 		if n.Props[propClusterUID] != string(cluster.UID) || slices.Contains(n.Flags, "EVICTED") {
@@ -53,12 +55,14 @@ func (r *Cluster) evict(ctx context.Context, c *storage.Client, cluster *v1.Lins
 	if err := markRetired(ctx, c, n.Name); err != nil {
 		return err
 	}
-	return r.announceAndRun(ctx, cluster, "NodeReplacementPlanned", deleted+"; its replicas will be recreated as soon as a node has enough space",
+	return r.announceAndRun(ctx, cluster, "NodeReplacementPlanned",
+		deleted+"; its replicas will be recreated as soon as a node has enough space",
 		func(o ...storage.Option) (*storage.Reply, error) { return c.Nodes.Evict(ctx, n.Name, o...) })
 }
 
 func markRetired(ctx context.Context, c *storage.Client, node string) error {
-	if _, err := c.Nodes.Modify(ctx, node, api.NodeModify{OverrideProps: map[string]string{propRetired: "true"}}); err != nil {
+	if _, err := c.Nodes.Modify(ctx, node,
+		api.NodeModify{OverrideProps: map[string]string{propRetired: "true"}}); err != nil {
 		return fmt.Errorf("cannot mark node %s as retired: %w", node, err)
 	}
 	return nil

@@ -114,7 +114,8 @@ func (r *Satellite) configure(ctx context.Context, s *v1.LinstorSatellite, node 
 	}
 	setCondition(&s.Status.Conditions, s.Generation, v1.Available, err, message)
 	if err == nil {
-		s.Status.StorageProviders, s.Status.DeviceLayers = sortedStrings(n.StorageProviders), sortedStrings(n.ResourceLayers)
+		s.Status.StorageProviders, s.Status.DeviceLayers = sortedStrings(n.StorageProviders),
+			sortedStrings(n.ResourceLayers)
 		drbdErr := plan.CheckDRBDSupport(n)
 		setCondition(&s.Status.Conditions, s.Generation, "DRBDAvailable", drbdErr, "")
 		err = cmp.Or(r.reconcilePools(ctx, c, s, pools), r.labelNode(ctx, node, drbdErr != nil))
@@ -159,10 +160,17 @@ func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, node *cor
 		}
 	}
 	instance := s.Spec.ClusterRef.Name
-	settings := manifest.Settings{Namespace: r.Namespace, Instance: instance, Images: r.Images, Operator: r.Operator, OSImage: node.Status.NodeInfo.OSImage}
-	want, err := r.Rendered.Get("satellite "+s.Name, []any{settings, s.Spec, dirs}, func() ([]*unstructured.Unstructured, error) {
-		return manifest.Satellite(settings, s.Name, &s.Spec, dirs)
-	})
+	settings := manifest.Settings{
+		Namespace: r.Namespace,
+		Instance:  instance,
+		Images:    r.Images,
+		Operator:  r.Operator,
+		OSImage:   node.Status.NodeInfo.OSImage,
+	}
+	want, err := r.Rendered.Get("satellite "+s.Name, []any{settings, s.Spec, dirs},
+		func() ([]*unstructured.Unstructured, error) {
+			return manifest.Satellite(settings, s.Name, &s.Spec, dirs)
+		})
 	if err != nil {
 		return err
 	}
@@ -170,7 +178,9 @@ func (r *Satellite) apply(ctx context.Context, s *v1.LinstorSatellite, node *cor
 }
 
 // register registers the node with the controller, using the addresses of its pod, and sets its properties.
-func (r *Satellite) register(ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, node *corev1.Node) (api.Node, error) {
+func (r *Satellite) register(
+	ctx context.Context, c *storage.Client, s *v1.LinstorSatellite, node *corev1.Node,
+) (api.Node, error) {
 	addresses, err := r.addresses(ctx, s)
 	if err != nil {
 		return api.Node{}, err
@@ -204,11 +214,14 @@ func (r *Satellite) register(ctx context.Context, c *storage.Client, s *v1.Linst
 		}
 	}
 	for _, a := range addresses {
-		i := slices.IndexFunc(n.NetInterfaces, func(h api.NetInterface) bool { return strings.EqualFold(h.Name, a.Name) })
+		i := slices.IndexFunc(n.NetInterfaces, func(h api.NetInterface) bool {
+			return strings.EqualFold(h.Name, a.Name)
+		})
 		switch {
 		case i < 0:
 			_, err = c.Nodes.CreateInterface(ctx, s.Name, a)
-		case n.NetInterfaces[i].Address != a.Address, !strings.EqualFold(n.NetInterfaces[i].SatelliteEncryptionType, a.SatelliteEncryptionType):
+		case n.NetInterfaces[i].Address != a.Address,
+			!strings.EqualFold(n.NetInterfaces[i].SatelliteEncryptionType, a.SatelliteEncryptionType):
 			_, err = c.Nodes.ModifyInterface(ctx, s.Name, a.Name, a)
 		}
 		if err != nil {
@@ -221,7 +234,8 @@ func (r *Satellite) register(ctx context.Context, c *storage.Client, s *v1.Linst
 // addresses returns the network interfaces for the addresses of the satellite's pod.
 func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]api.NetInterface, error) {
 	pods := &corev1.PodList{}
-	if err := r.List(ctx, pods, client.InNamespace(r.Namespace), client.MatchingLabels{manifest.NodeLabel: s.Name}); err != nil {
+	if err := r.List(ctx, pods, client.InNamespace(r.Namespace),
+		client.MatchingLabels{manifest.NodeLabel: s.Name}); err != nil {
 		return nil, fmt.Errorf("cannot list the satellite's pods: %w", err)
 	}
 	encryption := "PLAIN"
@@ -243,12 +257,21 @@ func (r *Satellite) addresses(ctx context.Context, s *v1.LinstorSatellite) ([]ap
 				name, family = "default-ipv6", corev1.IPv6Protocol
 			}
 			if f := s.Spec.IPFamilies; len(f) == 0 || slices.Contains(f, family) {
-				out = append(out, api.NetInterface{Name: name, Address: ip.IP, SatellitePort: new(api.FlexInt(3366)), SatelliteEncryptionType: encryption})
+				out = append(out, api.NetInterface{
+					Name:                    name,
+					Address:                 ip.IP,
+					SatellitePort:           new(api.FlexInt(3366)),
+					SatelliteEncryptionType: encryption,
+				})
 			}
 		}
 	}
 	if len(out) == 0 {
-		return nil, waitingError{"the satellite's pod is not running" + waitingCause(pods.Items, labels.Everything()) + "; run 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name + "' for details"}
+		return nil, waitingError{
+			"the satellite's pod is not running" + waitingCause(pods.Items, labels.Everything()) +
+				"; run 'kubectl -n " + r.Namespace + " describe pods -l " + manifest.NodeLabel + "=" + s.Name +
+				"' for details",
+		}
 	}
 	return out, nil
 }

@@ -33,8 +33,12 @@ func Setup(m ctrl.Manager, c Common) error {
 	c.applied = &sync.Map{}
 	// Ignore status updates, which the reconcilers write themselves.
 	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})
-	cluster := newController(m).For(&v1.LinstorCluster{}, builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
-		Owns(&appsv1.Deployment{}).Watches(&appsv1.DaemonSet{}, enqueueClusters(c.Client)). // their status is reflected in the conditions
+	cluster := newController(m).
+		For(&v1.LinstorCluster{},
+			builder.WithPredicates(predicate.Or[client.Object](predicate.GenerationChangedPredicate{},
+				predicate.AnnotationChangedPredicate{}))).
+		// their status is reflected in the conditions
+		Owns(&appsv1.Deployment{}).Watches(&appsv1.DaemonSet{}, enqueueClusters(c.Client)).
 		Owns(&v1.LinstorSatellite{}, specChanged).
 		Watches(&corev1.Node{}, enqueueClusters(c.Client), builder.WithPredicates(nodeChanged())).
 		Watches(&v1.LinstorSatelliteConfiguration{}, enqueueClusters(c.Client), specChanged).
@@ -51,30 +55,35 @@ func Setup(m ctrl.Manager, c Common) error {
 	if err := cluster.Complete(&Cluster{Common: c}); err != nil {
 		return fmt.Errorf("cannot watch clusters: %w", err)
 	}
-	enqueueSatellite := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
-		if o.GetLabels()[manifest.NodeLabel] == "" {
-			return nil
-		}
-		return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: o.GetLabels()[manifest.NodeLabel]}}}
-	})
-	err = newController(m).For(&v1.LinstorSatellite{}, specChanged).Owns(&appsv1.DaemonSet{}, specChanged, builder.OnlyMetadata).
+	enqueueSatellite := handler.EnqueueRequestsFromMapFunc(
+		func(_ context.Context, o client.Object) []reconcile.Request {
+			if o.GetLabels()[manifest.NodeLabel] == "" {
+				return nil
+			}
+			return []reconcile.Request{{NamespacedName: types.NamespacedName{Name: o.GetLabels()[manifest.NodeLabel]}}}
+		})
+	err = newController(m).For(&v1.LinstorSatellite{}, specChanged).
+		Owns(&appsv1.DaemonSet{}, specChanged, builder.OnlyMetadata).
 		Watches(&corev1.Pod{}, enqueueSatellite).
 		Watches(&corev1.Node{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(nodeChanged())).
 		Complete(c.whenClaimed(&Satellite{c}))
 	if err != nil {
 		return fmt.Errorf("cannot watch satellites: %w", err)
 	}
-	if err := newController(m).For(&v1.LinstorNodeConnection{}, specChanged).Complete(c.whenClaimed(&Connections{c})); err != nil {
+	if err := newController(m).For(&v1.LinstorNodeConnection{}, specChanged).
+		Complete(c.whenClaimed(&Connections{c})); err != nil {
 		return fmt.Errorf("cannot watch node connections: %w", err)
 	}
-	err = newController(m).Named("shares").For(&corev1.PersistentVolume{}, builder.WithPredicates(predicate.NewPredicateFuncs(IsShared))).
+	err = newController(m).Named("shares").
+		For(&corev1.PersistentVolume{}, builder.WithPredicates(predicate.NewPredicateFuncs(IsShared))).
 		Owns(&appsv1.Deployment{}, builder.OnlyMetadata).
 		Watches(&v1.LinstorCluster{}, enqueueSharedVolumes(c.Client), specChanged).
 		Complete(c.whenClaimed(&Shares{Common: c, Live: m.GetAPIReader()}))
 	if err != nil {
 		return fmt.Errorf("cannot watch shared volumes: %w", err)
 	}
-	err = newController(m).Named("volumes").For(&v1.LinstorCluster{}).Watches(&corev1.PersistentVolume{}, enqueueClusters(c.Client)).
+	err = newController(m).Named("volumes").For(&v1.LinstorCluster{}).
+		Watches(&corev1.PersistentVolume{}, enqueueClusters(c.Client)).
 		Complete(c.whenClaimed(&Guard{Common: c, Live: m.GetAPIReader()}))
 	if err != nil {
 		return fmt.Errorf("cannot watch persistent volumes: %w", err)
@@ -120,9 +129,12 @@ func nodeChanged() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		a, b := e.ObjectOld.(*corev1.Node), e.ObjectNew.(*corev1.Node)
 		sameMetadata := maps.Equal(a.Labels, b.Labels) && maps.Equal(a.Annotations, b.Annotations)
-		sameNetwork := slices.Equal(a.Status.Addresses, b.Status.Addresses) && slices.Equal(a.Spec.PodCIDRs, b.Spec.PodCIDRs)
+		sameNetwork := slices.Equal(a.Status.Addresses, b.Status.Addresses) &&
+			slices.Equal(a.Spec.PodCIDRs, b.Spec.PodCIDRs)
 		return !sameMetadata || !sameNetwork ||
-			!slices.EqualFunc(a.Spec.Taints, b.Spec.Taints, func(x, y corev1.Taint) bool { return equality.Semantic.DeepEqual(x, y) })
+			!slices.EqualFunc(a.Spec.Taints, b.Spec.Taints, func(x, y corev1.Taint) bool {
+				return equality.Semantic.DeepEqual(x, y)
+			})
 	}}
 }
 
@@ -130,6 +142,7 @@ func nodeChanged() predicate.Predicate {
 // quarter of an hour, which would delay recovery after a long outage of the API server or the storage
 // controller.
 func newController(m ctrl.Manager) *builder.Builder {
-	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](100*time.Millisecond, resyncInterval/2)
+	limiter := workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](100*time.Millisecond,
+		resyncInterval/2)
 	return ctrl.NewControllerManagedBy(m).WithOptions(controller.Options{RateLimiter: limiter})
 }

@@ -66,9 +66,11 @@ func (r *Shares) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, 
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	name := share.Name(handle.Resource(pv.Spec.CSI.VolumeHandle))
-	if pv.DeletionTimestamp != nil || pv.Status.Phase == corev1.VolumeReleased || pv.Status.Phase == corev1.VolumeFailed {
+	if pv.DeletionTimestamp != nil || pv.Status.Phase == corev1.VolumeReleased ||
+		pv.Status.Phase == corev1.VolumeFailed {
 		// The volume can be deleted only after its server has released it.
-		err := r.Delete(ctx, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: r.Namespace}}, client.PropagationPolicy(metav1.DeletePropagationForeground))
+		err := r.Delete(ctx, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: r.Namespace}},
+			client.PropagationPolicy(metav1.DeletePropagationForeground))
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	if err := r.applyServer(ctx, pv, name); err != nil {
@@ -104,7 +106,8 @@ func (r *Shares) applyServer(ctx context.Context, pv *corev1.PersistentVolume, n
 		if err := controllerutil.SetControllerReference(pv, u, r.Scheme()); err != nil {
 			return fmt.Errorf("%s %s: %w", u.GetKind(), u.GetName(), err)
 		}
-		if err := r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(fieldManager), client.ForceOwnership); err != nil {
+		if err := r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(fieldManager),
+			client.ForceOwnership); err != nil {
 			return fmt.Errorf("cannot apply %s %s: %w", u.GetKind(), u.GetName(), err)
 		}
 	}
@@ -114,7 +117,9 @@ func (r *Shares) applyServer(ctx context.Context, pv *corev1.PersistentVolume, n
 // serverAffinity returns the node affinity for the server's persistent volume: the nodes that can reach the
 // data. The affinity of an existing persistent volume is immutable and is returned unchanged; the affinity
 // controller replaces that volume if necessary.
-func (r *Shares) serverAffinity(ctx context.Context, c *v1.LinstorCluster, pv *corev1.PersistentVolume, name string) (*corev1.VolumeNodeAffinity, error) {
+func (r *Shares) serverAffinity(
+	ctx context.Context, c *v1.LinstorCluster, pv *corev1.PersistentVolume, name string,
+) (*corev1.VolumeNodeAffinity, error) {
 	have := &corev1.PersistentVolume{}
 	err := r.Get(ctx, client.ObjectKey{Name: name}, have)
 	if err == nil {
@@ -155,7 +160,8 @@ func (r *Shares) serverAffinity(ctx context.Context, c *v1.LinstorCluster, pv *c
 // reportStatus records on the claim which node exports its volume, or why the volume is not exported.
 func (r *Shares) reportStatus(ctx context.Context, pv *corev1.PersistentVolume, name string) (ctrl.Result, error) {
 	pods := &corev1.PodList{}
-	if err := r.Live.List(ctx, pods, client.InNamespace(r.Namespace), client.MatchingLabels{manifest.ShareLabel: name}); err != nil {
+	if err := r.Live.List(ctx, pods, client.InNamespace(r.Namespace),
+		client.MatchingLabels{manifest.ShareLabel: name}); err != nil {
 		return ctrl.Result{}, fmt.Errorf("cannot list the server pods of volume %s: %w", pv.Name, err)
 	}
 	node, reason := plan.NFSServerNode(pods.Items)
@@ -190,8 +196,19 @@ func (r *Shares) recordClaimEvent(ctx context.Context, pv *corev1.PersistentVolu
 	if ref == nil || last.text == text {
 		return
 	}
-	err := kube.RecordEvent(ctx, r.Client, kube.Event{Component: "holdfast-operator", Type: eventType, Reason: reason, Message: text,
-		Object: corev1.ObjectReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: ref.Namespace, Name: ref.Name, UID: ref.UID}})
+	err := kube.RecordEvent(ctx, r.Client, kube.Event{
+		Component: "holdfast-operator",
+		Type:      eventType,
+		Reason:    reason,
+		Message:   text,
+		Object: corev1.ObjectReference{
+			APIVersion: "v1",
+			Kind:       "PersistentVolumeClaim",
+			Namespace:  ref.Namespace,
+			Name:       ref.Name,
+			UID:        ref.UID,
+		},
+	})
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "failed to record an event")
 	}

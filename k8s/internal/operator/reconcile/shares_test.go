@@ -37,13 +37,16 @@ status: {phase: Bound}
 // an event with the server's node, and that the server is deleted before the volume.
 func TestSharedVolume(t *testing.T) {
 	b := newFixture(t, "n1")
-	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {disk: fast}, nfsServer: {podTemplate: {spec: {containers: [{name: nfs-server, env: [{name: A, value: mine}]}]}}}}}`))
+	b.create(parseYAML[v1.LinstorCluster](t, `{metadata: {name: linstorcluster}, spec: {nodeSelector: {disk: fast}, `+
+		`nfsServer: {podTemplate: {spec: {containers: [{name: nfs-server, env: [{name: A, value: mine}]}]}}}}}`))
 	b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: tokenSecret, Namespace: ns}})
-	if _, err := b.storage.ResourceDefinitions.Create(t.Context(), api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "pvc-1"}}); err != nil {
+	if _, err := b.storage.ResourceDefinitions.Create(t.Context(),
+		api.ResourceDefinitionCreate{ResourceDefinition: &api.ResourceDefinition{Name: "pvc-1"}}); err != nil {
 		t.Fatal(err)
 	}
 	b.create(parseYAML[corev1.PersistentVolume](t, sharedVolume))
-	b.create(parseYAML[corev1.PersistentVolume](t, `{metadata: {name: other}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: other}}}`))
+	b.create(parseYAML[corev1.PersistentVolume](t,
+		`{metadata: {name: other}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: other}}}`))
 	r := &Shares{Common: b.Common, Live: b.Client}
 	pass := func() {
 		t.Helper()
@@ -56,7 +59,8 @@ func TestSharedVolume(t *testing.T) {
 	pass()
 	server := client.ObjectKey{Namespace: ns, Name: "nfs-pvc-1"}
 	all := ""
-	for _, o := range []client.Object{&appsv1.Deployment{}, &corev1.Service{}, &corev1.PersistentVolumeClaim{}, &corev1.PersistentVolume{}} {
+	for _, o := range []client.Object{&appsv1.Deployment{}, &corev1.Service{}, &corev1.PersistentVolumeClaim{},
+		&corev1.PersistentVolume{}} {
 		key := server
 		if _, clusterScoped := o.(*corev1.PersistentVolume); clusterScoped {
 			key.Namespace = ""
@@ -73,8 +77,10 @@ func TestSharedVolume(t *testing.T) {
 		}
 		all += string(text)
 	}
-	for _, want := range []string{"--volume=pvc-1", "--squash=root_squash", "disk: fast", "value: mine", "mountPath: /srv/exports/pvc-1", "type: Recreate",
-		"volumeHandle: pvc-1/nfs", "- ReadWriteOncePod", "mount-options: noatime", "fsType: xfs", "storage: 1Gi", "port: 12049", manifest.NoDRBDLabel} {
+	for _, want := range []string{"--volume=pvc-1", "--squash=root_squash", "disk: fast", "value: mine",
+		"mountPath: /srv/exports/pvc-1", "type: Recreate",
+		"volumeHandle: pvc-1/nfs", "- ReadWriteOncePod", "mount-options: noatime", "fsType: xfs", "storage: 1Gi",
+		"port: 12049", manifest.NoDRBDLabel} {
 		if !strings.Contains(all, want) {
 			t.Errorf("%q is missing from\n%s", want, all)
 		}
@@ -83,7 +89,8 @@ func TestSharedVolume(t *testing.T) {
 		t.Errorf("the server's volume has the export attribute of a client volume:\n%s", all)
 	}
 
-	pod := parseYAML[corev1.Pod](t, `{metadata: {name: p, namespace: piraeus-datastore, labels: {`+manifest.ShareLabel+`: nfs-pvc-1}}, spec: {nodeName: n1}, status: {conditions: [{type: Ready, status: "True"}]}}`)
+	pod := parseYAML[corev1.Pod](t, `{metadata: {name: p, namespace: piraeus-datastore, labels: {`+manifest.ShareLabel+
+		`: nfs-pvc-1}}, spec: {nodeName: n1}, status: {conditions: [{type: Ready, status: "True"}]}}`)
 	b.create(pod)
 	pass()
 	pass()
@@ -91,7 +98,8 @@ func TestSharedVolume(t *testing.T) {
 	if err := b.List(t.Context(), events, client.InNamespace("shop")); err != nil {
 		t.Fatal(err)
 	}
-	if len(events.Items) != 1 || events.Items[0].Message != "the volume is exported over NFS on node n1" || events.Items[0].InvolvedObject.Name != "pictures" {
+	if len(events.Items) != 1 || events.Items[0].Message != "the volume is exported over NFS on node n1" ||
+		events.Items[0].InvolvedObject.Name != "pictures" {
 		t.Errorf("unexpected events on the claim: %v", events.Items)
 	}
 

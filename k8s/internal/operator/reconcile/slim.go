@@ -22,7 +22,10 @@ func ComponentPods() labels.Selector {
 // is the largest of them.
 func SlimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
-		n.ManagedFields, n.Status = nil, corev1.NodeStatus{Addresses: n.Status.Addresses, NodeInfo: corev1.NodeSystemInfo{OSImage: n.Status.NodeInfo.OSImage}}
+		n.ManagedFields, n.Status = nil, corev1.NodeStatus{
+			Addresses: n.Status.Addresses,
+			NodeInfo:  corev1.NodeSystemInfo{OSImage: n.Status.NodeInfo.OSImage},
+		}
 	}
 	return o, nil
 }
@@ -43,7 +46,14 @@ func SlimVolume(o any) (any, error) {
 // states.
 func SlimPod(o any) (any, error) {
 	if p, ok := o.(*corev1.Pod); ok {
-		p.ObjectMeta = metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace, UID: p.UID, ResourceVersion: p.ResourceVersion, Labels: p.Labels, DeletionTimestamp: p.DeletionTimestamp}
+		p.ObjectMeta = metav1.ObjectMeta{
+			Name:              p.Name,
+			Namespace:         p.Namespace,
+			UID:               p.UID,
+			ResourceVersion:   p.ResourceVersion,
+			Labels:            p.Labels,
+			DeletionTimestamp: p.DeletionTimestamp,
+		}
 		p.Spec = corev1.PodSpec{}
 		p.Status = corev1.PodStatus{Phase: p.Status.Phase, PodIPs: p.Status.PodIPs,
 			InitContainerStatuses: p.Status.InitContainerStatuses, ContainerStatuses: p.Status.ContainerStatuses}

@@ -51,8 +51,11 @@ func diffProps(have, want map[string]string) (override map[string]string, remove
 // automatically and a node that has lost quorum must release its volumes.
 func defaultControllerProps() map[string]string {
 	return map[string]string{
-		"DrbdOptions/Net/rr-conflict": "retry-connect", "DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary",
-		"DrbdOptions/Resource/on-no-data-accessible": "suspend-io", "DrbdOptions/auto-quorum": "suspend-io", "DrbdOptions/AutoEvictAllowEviction": "false",
+		"DrbdOptions/Net/rr-conflict":                        "retry-connect",
+		"DrbdOptions/Resource/on-suspended-primary-outdated": "force-secondary",
+		"DrbdOptions/Resource/on-no-data-accessible":         "suspend-io",
+		"DrbdOptions/auto-quorum":                            "suspend-io",
+		"DrbdOptions/AutoEvictAllowEviction":                 "false",
 	}
 }
 
@@ -71,7 +74,8 @@ func (r *Cluster) configure(ctx context.Context, c *v1.LinstorCluster) error {
 	}
 	if err != nil {
 		err = waitingError{"the controller cannot be reached: " + describeError(err)}
-		setCondition(&c.Status.Conditions, c.Generation, v1.Available, errors.Join(err, r.checkComponentsReady(ctx, nil, c)), "")
+		setCondition(&c.Status.Conditions, c.Generation, v1.Available,
+			errors.Join(err, r.checkComponentsReady(ctx, nil, c)), "")
 		setCondition(&c.Status.Conditions, c.Generation, v1.Configured, err, "")
 		return err
 	}
@@ -107,12 +111,16 @@ func (r *Cluster) applySettings(ctx context.Context, s *storage.Client, c *v1.Li
 		return fmt.Errorf("cannot read the controller's properties: %w", err)
 	}
 	if set, remove := diffProps(have, want); len(set)+len(remove) > 0 {
-		if _, err := s.Controller.Modify(ctx, api.ControllerPropsModify{OverrideProps: set, DeleteProps: remove}); err != nil {
+		if _, err := s.Controller.Modify(ctx, api.ControllerPropsModify{
+			OverrideProps: set,
+			DeleteProps:   remove,
+		}); err != nil {
 			return fmt.Errorf("cannot set the controller's properties: %w", err)
 		}
 	}
 	c.Status.Usage, err = storageUsage(ctx, s, "")
-	return errors.Join(err, r.ensurePassphrase(ctx, s, c), r.evictDeletedNodes(ctx, s, c, nodes), r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
+	return errors.Join(err, r.ensurePassphrase(ctx, s, c), r.evictDeletedNodes(ctx, s, c, nodes),
+		r.checkClasses(ctx, s, c, nodes), r.checkVolumes(ctx, s, c))
 }
 
 // checkClasses sets the condition that reports storage classes with invalid parameters or pools.
@@ -125,7 +133,8 @@ func (r *Cluster) checkClasses(ctx context.Context, s *storage.Client, c *v1.Lin
 	if err != nil {
 		return fmt.Errorf("cannot list the storage pools: %w", err)
 	}
-	setCondition(&c.Status.Conditions, c.Generation, "StorageClassesUsable", plan.CheckStorageClasses(classes.Items, nodes, pools), "")
+	setCondition(&c.Status.Conditions, c.Generation, "StorageClassesUsable",
+		plan.CheckStorageClasses(classes.Items, nodes, pools), "")
 	return nil
 }
 
@@ -140,7 +149,8 @@ func (r *Cluster) checkVolumes(ctx context.Context, s *storage.Client, c *v1.Lin
 	if err != nil {
 		return fmt.Errorf("cannot list the resource definitions: %w", err)
 	}
-	setCondition(&c.Status.Conditions, c.Generation, "VolumesKnown", plan.CheckVolumesKnown(volumes.Items, definitions), "")
+	setCondition(&c.Status.Conditions, c.Generation, "VolumesKnown", plan.CheckVolumesKnown(volumes.Items, definitions),
+		"")
 	return nil
 }
 
@@ -151,14 +161,18 @@ func (r *Cluster) ensurePassphrase(ctx context.Context, s *storage.Client, c *v1
 		return fmt.Errorf("cannot get the encryption status: %w", err)
 	}
 	if strings.EqualFold(st.Status, "locked") {
-		return errors.New("the controller does not have the master passphrase, so encrypted volumes and remotes are locked; " +
+		return errors.New("the controller does not have the master passphrase, " +
+			"so encrypted volumes and remotes are locked; " +
 			"set linstorPassphraseSecret to a secret that has it in the key MASTER_PASSPHRASE")
 	}
 	if c.Spec.LinstorPassphraseSecret == "" || !strings.EqualFold(st.Status, "unset") {
 		return nil
 	}
 	secret := &corev1.Secret{}
-	if err := r.Get(ctx, client.ObjectKey{Namespace: r.Namespace, Name: c.Spec.LinstorPassphraseSecret}, secret); err != nil {
+	if err := r.Get(ctx, client.ObjectKey{
+		Namespace: r.Namespace,
+		Name:      c.Spec.LinstorPassphraseSecret,
+	}, secret); err != nil {
 		return fmt.Errorf("cannot read linstorPassphraseSecret: %w", err)
 	}
 	passphrase := string(secret.Data["MASTER_PASSPHRASE"])
@@ -189,7 +203,8 @@ func storageUsage(ctx context.Context, s *storage.Client, node string) (v1.Usage
 		}
 	}
 	const gib = 1 << 30
-	out.Capacity = fmt.Sprintf("%d/%dGiB", (out.AvailableCapacityBytes-out.FreeCapacityBytes)/gib, out.AvailableCapacityBytes/gib)
+	out.Capacity = fmt.Sprintf("%d/%dGiB",
+		(out.AvailableCapacityBytes-out.FreeCapacityBytes)/gib, out.AvailableCapacityBytes/gib)
 	resources, err := s.Resources.View(ctx, filters...)
 	if err != nil {
 		return v1.Usage{}, fmt.Errorf("cannot list the volumes: %w", err)
@@ -204,6 +219,7 @@ func storageUsage(ctx context.Context, s *storage.Client, node string) (v1.Usage
 	if err != nil {
 		return v1.Usage{}, fmt.Errorf("cannot list the snapshots: %w", err)
 	}
-	out.NumberOfVolumes, out.NumberOfSnapshots = int32(len(seen)), int32(len(snaps)) //nolint:gosec // the counts fit in an int32
+	out.NumberOfVolumes, out.NumberOfSnapshots = int32(len(seen)),
+		int32(len(snaps)) //nolint:gosec // the counts fit in an int32
 	return out, nil
 }

@@ -83,7 +83,8 @@ func (r *Cluster) ensureToken(ctx context.Context, s *storage.Client, c *v1.Lins
 	}
 	token, err := r.newToken(ctx, s, c, t)
 	if err != nil {
-		return fmt.Errorf("cannot create a token with the role %s, or put one into the secret %s: %w", t.role, name, err)
+		return fmt.Errorf("cannot create a token with the role %s, or put one into the secret %s: %w",
+			t.role, name, err)
 	}
 	if err := store(r.Client, token); err != nil || c.Spec.ExternalController != nil {
 		return err // other clusters may have tokens with the same description
@@ -113,7 +114,9 @@ func revokeReplaced(ctx context.Context, s *storage.Client, t componentToken) er
 
 // newToken creates a token. An external controller may refuse, because it is too old or the operator is not
 // an administrator. The component then gets the token that the user provided to the operator.
-func (r *Cluster) newToken(ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken) (string, error) {
+func (r *Cluster) newToken(
+	ctx context.Context, s *storage.Client, c *v1.LinstorCluster, t componentToken,
+) (string, error) {
 	created, err := s.Controller.CreateToken(ctx, api.CreateAuthToken{Description: t.description, Role: t.role})
 	if err == nil {
 		return created.Ref("token"), nil
@@ -122,7 +125,8 @@ func (r *Cluster) newToken(ctx context.Context, s *storage.Client, c *v1.Linstor
 		return "", err
 	}
 	err = r.recordEvent(ctx, c, corev1.EventTypeWarning, "TokenShared", fmt.Sprintf(
-		"the external controller did not create a token (%v), so the secret %s gets the token of %s; replace it with a token that has the role %s", err, t.secret, tokenSecret, t.role))
+		"the external controller did not create a token (%v), so the secret %s gets the token of %s; "+
+			"replace it with a token that has the role %s", err, t.secret, tokenSecret, t.role))
 	if err != nil {
 		return "", err
 	}

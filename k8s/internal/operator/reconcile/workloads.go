@@ -48,11 +48,18 @@ func (r *Common) workloads(ctx context.Context, nodes []api.Node) ([]plan.Worklo
 		if owner == nil || !strings.HasPrefix(owner.Kind, "Linstor") || o.selector == nil {
 			continue
 		}
-		w := plan.Workload{Name: o.Name, Node: o.selector.MatchLabels[manifest.NodeLabel], Problem: o.problem(pods.Items),
-			Current: o.Annotations[manifest.ReleaseAnnotation] == r.Operator.Image}
-		online := slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == w.Node && n.ConnectionStatus == "ONLINE" })
+		w := plan.Workload{
+			Name:    o.Name,
+			Node:    o.selector.MatchLabels[manifest.NodeLabel],
+			Problem: o.problem(pods.Items),
+			Current: o.Annotations[manifest.ReleaseAnnotation] == r.Operator.Image,
+		}
+		online := slices.ContainsFunc(nodes, func(n api.Node) bool {
+			return n.Name == w.Node && n.ConnectionStatus == "ONLINE"
+		})
 		if w.Node != "" && !online {
-			w.Problem = cmp.Or(w.Problem, "the satellite is not online; see 'kubectl describe linstorsatellite "+w.Node+"'")
+			w.Problem = cmp.Or(w.Problem,
+				"the satellite is not online; see 'kubectl describe linstorsatellite "+w.Node+"'")
 		}
 		out = append(out, w)
 	}
@@ -69,13 +76,27 @@ func (r *Common) rollouts(ctx context.Context) ([]rollout, error) {
 	var out []rollout
 	for _, d := range deployments.Items {
 		s := d.Status
-		out = append(out, rollout{ObjectMeta: d.ObjectMeta, selector: d.Spec.Selector, observedGeneration: s.ObservedGeneration,
-			desired: *cmp.Or(d.Spec.Replicas, new(int32(1))), updated: s.UpdatedReplicas, ready: s.AvailableReplicas, pods: s.Replicas})
+		out = append(out, rollout{
+			ObjectMeta:         d.ObjectMeta,
+			selector:           d.Spec.Selector,
+			observedGeneration: s.ObservedGeneration,
+			desired:            *cmp.Or(d.Spec.Replicas, new(int32(1))),
+			updated:            s.UpdatedReplicas,
+			ready:              s.AvailableReplicas,
+			pods:               s.Replicas,
+		})
 	}
 	for _, d := range daemonSets.Items {
 		s := d.Status
-		out = append(out, rollout{ObjectMeta: d.ObjectMeta, selector: d.Spec.Selector, observedGeneration: s.ObservedGeneration,
-			desired: s.DesiredNumberScheduled, updated: s.UpdatedNumberScheduled, ready: s.NumberAvailable, pods: s.CurrentNumberScheduled})
+		out = append(out, rollout{
+			ObjectMeta:         d.ObjectMeta,
+			selector:           d.Spec.Selector,
+			observedGeneration: s.ObservedGeneration,
+			desired:            s.DesiredNumberScheduled,
+			updated:            s.UpdatedNumberScheduled,
+			ready:              s.NumberAvailable,
+			pods:               s.CurrentNumberScheduled,
+		})
 	}
 	return out, nil
 }
@@ -137,7 +158,8 @@ func (r *Cluster) rollOut(ctx context.Context, c *v1.LinstorCluster, want []*uns
 	first := slices.DeleteFunc(slices.Clone(want), func(u *unstructured.Unstructured) bool {
 		return u.GetAPIVersion() == "apps/v1" && slices.Contains(deferred, u.GetName())
 	})
-	return cmp.Or[error](r.applyEach(ctx, c, first), waitingError{"the upgrade of " + strings.Join(deferred, ", ") + " waits until the controller is ready"})
+	return cmp.Or[error](r.applyEach(ctx, c, first),
+		waitingError{"the upgrade of " + strings.Join(deferred, ", ") + " waits until the controller is ready"})
 }
 
 // upgradeBlocker describes what the upgrade of a satellite is waiting for, or returns "".
@@ -154,7 +176,8 @@ func (r *Satellite) upgradeBlocker(ctx context.Context, s *v1.LinstorSatellite) 
 	defer c.Close()
 	nodes, err := c.Nodes.List(ctx)
 	if err != nil {
-		return "the upgrade waits for the controller: " + err.Error(), nil //nolint:nilerr // the controller is being upgraded
+		return "the upgrade waits for the controller: " +
+			err.Error(), nil //nolint:nilerr // the controller is being upgraded
 	}
 	all, err = r.workloads(ctx, nodes)
 	return plan.UpgradeBlocker(all, s.Name), err

@@ -27,7 +27,10 @@ func TestUpgradeStopsAtFailure(t *testing.T) {
 	satelliteImages := func() (images string) {
 		for _, node := range []string{"n1", "n2"} {
 			d := &appsv1.DaemonSet{}
-			if err := b.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "linstor-satellite." + node}, d); err != nil {
+			if err := b.Get(t.Context(), client.ObjectKey{
+				Namespace: ns,
+				Name:      "linstor-satellite." + node,
+			}, d); err != nil {
 				t.Fatal(err)
 			}
 			images += strings.TrimPrefix(d.Spec.Template.Spec.Containers[0].Image, "holdfast-satellite")
@@ -45,7 +48,10 @@ func TestUpgradeStopsAtFailure(t *testing.T) {
 	c, s := &v1.LinstorCluster{}, &v1.LinstorSatellite{}
 	b.get("linstorcluster", c)
 	b.get("n1", s)
-	for kind, conditions := range map[string]v1.Conditions{v1.Available: c.Status.Conditions, v1.Applied: s.Status.Conditions} {
+	for kind, conditions := range map[string]v1.Conditions{
+		v1.Available: c.Status.Conditions,
+		v1.Applied:   s.Status.Conditions,
+	} {
 		got := meta.FindStatusCondition(conditions.Conditions, kind)
 		if got.Status != "False" || !strings.Contains(got.Message, "ErrImagePull: not found") {
 			t.Errorf("condition %s: %+v", kind, got)

@@ -47,10 +47,14 @@ func (s *Server) Handler() http.Handler {
 	return mux
 }
 
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, respond func(context.Context, extenderv1.ExtenderArgs) any) {
+func (s *Server) serve(
+	w http.ResponseWriter, r *http.Request, respond func(context.Context, extenderv1.ExtenderArgs) any,
+) {
 	var args extenderv1.ExtenderArgs
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&args); err != nil || args.Pod == nil {
-		http.Error(w, fmt.Sprintf("invalid scheduler request: the pod is missing or the body is not JSON (%v)", err), http.StatusBadRequest)
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&args); err != nil ||
+		args.Pod == nil {
+		http.Error(w, fmt.Sprintf("invalid scheduler request: the pod is missing or the body is not JSON (%v)",
+			err), http.StatusBadRequest)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -132,7 +136,8 @@ func (s *Server) clusterState(ctx context.Context, pod *corev1.Pod) *scheduler.C
 		c.Nodes, err = s.Storage.Nodes.List(ctx)
 	}
 	if err != nil {
-		s.Log.Warn("cannot get the storage state; treating all nodes equally", "namespace", pod.Namespace, "pod", pod.Name, "error", err)
+		s.Log.Warn("cannot get the storage state; treating all nodes equally", "namespace", pod.Namespace, "pod",
+			pod.Name, "error", err)
 		return nil
 	}
 	for _, name := range names {
@@ -172,7 +177,8 @@ func (s *Server) podResources(ctx context.Context, pod *corev1.Pod) ([]string, e
 		if err := s.Kube.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, pv); err != nil {
 			return nil, fmt.Errorf("cannot get persistent volume %s: %w", claim.Spec.VolumeName, err)
 		}
-		if pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver && pv.Spec.CSI.VolumeAttributes[share.Export] == "" {
+		if pv.Spec.CSI != nil && pv.Spec.CSI.Driver == handle.Driver &&
+			pv.Spec.CSI.VolumeAttributes[share.Export] == "" {
 			resource := handle.Resource(pv.Spec.CSI.VolumeHandle)
 			out = append(out, resource)
 		}

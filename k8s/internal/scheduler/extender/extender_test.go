@@ -38,16 +38,21 @@ func TestExtender(t *testing.T) {
 		c.AddNode(n, 64<<20)
 		c.Register(n)
 	}
-	c.Must("POST", "/v1/resource-definitions", v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web"}})
-	c.Must("POST", "/v1/resource-definitions/web/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
+	c.Must("POST", "/v1/resource-definitions",
+		v1.ResourceDefinitionCreate{ResourceDefinition: &v1.ResourceDefinition{Name: "web"}})
+	c.Must("POST", "/v1/resource-definitions/web/volume-definitions",
+		v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 4096}})
 	c.Must("POST", "/v1/resource-definitions/web/resources/n1", v1.ResourceCreate{LayerList: []v1.LayerType{"STORAGE"}})
 	api := httptest.NewServer(c.Controller().API())
 	defer api.Close()
 	kube := fake.NewClientBuilder().WithScheme(clientgo.Scheme).WithObjects([]client.Object{
 		parseYAML[corev1.PersistentVolumeClaim](t, `{metadata: {name: data, namespace: shop}, spec: {volumeName: pv}}`),
-		parseYAML[corev1.PersistentVolume](t, `{metadata: {name: pv}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`),
-		parseYAML[corev1.PersistentVolumeClaim](t, `{metadata: {name: shared, namespace: shop}, spec: {volumeName: nfs}}`),
-		parseYAML[corev1.PersistentVolume](t, `{metadata: {name: nfs}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web, volumeAttributes: {linstor.csi.linbit.com/nfs-export: "nfs://a.b/web"}}}}`),
+		parseYAML[corev1.PersistentVolume](t,
+			`{metadata: {name: pv}, spec: {csi: {driver: linstor.csi.linbit.com, volumeHandle: web}}}`),
+		parseYAML[corev1.PersistentVolumeClaim](t,
+			`{metadata: {name: shared, namespace: shop}, spec: {volumeName: nfs}}`),
+		parseYAML[corev1.PersistentVolume](t, `{metadata: {name: nfs}, spec: {csi: {driver: linstor.csi.linbit.com, `+
+			`volumeHandle: web, volumeAttributes: {linstor.csi.linbit.com/nfs-export: "nfs://a.b/web"}}}}`),
 	}...).Build()
 	post := func(path, pod, controller string) string {
 		s, err := storage.New(storage.Config{Controllers: []string{controller}})
@@ -56,7 +61,8 @@ func TestExtender(t *testing.T) {
 		}
 		h := (&Server{Kube: kube, Storage: s, Log: slog.New(slog.DiscardHandler), Namespace: "Aux/topology"}).Handler()
 		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, path, strings.NewReader(`{"Pod": `+pod+`, "NodeNames": ["n1", "n2"]}`)))
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, path,
+			strings.NewReader(`{"Pod": `+pod+`, "NodeNames": ["n1", "n2"]}`)))
 		var compact any
 		if err := json.Unmarshal(w.Body.Bytes(), &compact); err != nil {
 			t.Fatalf("%s returned %d %s", path, w.Code, w.Body)
@@ -67,7 +73,8 @@ func TestExtender(t *testing.T) {
 		}
 		return string(out)
 	}
-	const podWithVolume = `{"metadata": {"name": "p", "namespace": "shop"}, "spec": {"volumes": [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]}}`
+	const podWithVolume = `{"metadata": {"name": "p", "namespace": "shop"}, "spec": {"volumes": [{"name": "d", ` +
+		`"persistentVolumeClaim": {"claimName": "data"}}]}}`
 	const podWithoutVolume = `{"metadata": {"name": "p", "namespace": "shop"}}`
 	const unreachable = "http://127.0.0.1:1"
 	for _, tt := range []struct{ path, pod, controller, want string }{

@@ -51,7 +51,8 @@ func (w *Watcher) Reconcile(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot list volume groups: %w", err)
 	}
-	lvs, err := w.cfg.Run(ctx, "lvs", "--config", lvmFilter, "--reportformat", "json", "-o", "lv_name,vg_name,lv_attr,lv_tags")
+	lvs, err := w.cfg.Run(ctx, "lvs", "--config", lvmFilter, "--reportformat", "json", "-o",
+		"lv_name,vg_name,lv_attr,lv_tags")
 	if err != nil {
 		return fmt.Errorf("cannot list thin pools: %w", err)
 	}
@@ -90,8 +91,11 @@ func (w *Watcher) ensurePool(ctx context.Context, p tags.Pool, all []v1.StorageP
 		}
 	}
 	if !onThisNode {
-		_, err := w.cfg.Storage.StoragePools.Create(ctx, w.cfg.Node, v1.StoragePool{StoragePoolName: p.Name, ProviderKind: p.Kind,
-			Props: map[string]string{"StorDriver/StorPoolName": p.Backing}})
+		_, err := w.cfg.Storage.StoragePools.Create(ctx, w.cfg.Node, v1.StoragePool{
+			StoragePoolName: p.Name,
+			ProviderKind:    p.Kind,
+			Props:           map[string]string{"StorDriver/StorPoolName": p.Backing},
+		})
 		if err != nil {
 			return err
 		}
@@ -112,8 +116,15 @@ func (w *Watcher) ensureClass(ctx context.Context, name, pool string, replicas i
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
-	err = w.cfg.Kube.Create(ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: handle.Driver, AllowVolumeExpansion: new(true),
-		Parameters: map[string]string{handle.Driver + "/storagePool": pool, handle.Driver + "/placementCount": strconv.Itoa(replicas)}})
+	err = w.cfg.Kube.Create(ctx, &storagev1.StorageClass{
+		ObjectMeta:           metav1.ObjectMeta{Name: name},
+		Provisioner:          handle.Driver,
+		AllowVolumeExpansion: new(true),
+		Parameters: map[string]string{
+			handle.Driver + "/storagePool":    pool,
+			handle.Driver + "/placementCount": strconv.Itoa(replicas),
+		},
+	})
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("cannot create storage class %s: %w", name, err)
 	}

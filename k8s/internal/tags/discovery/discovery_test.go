@@ -43,7 +43,13 @@ func TestTaggedVolumeGroup(t *testing.T) {
 		if err := simhost.NewLVM(m).AddVG("vg0", "/dev/vdb"); err != nil {
 			t.Fatal(err)
 		}
-		w := New(Config{Kube: kubetest.EnforceRBAC(t, kube, "../../../deploy/pools/rbac.yaml"), Storage: s, Log: slog.New(slog.DiscardHandler), Node: n, Run: run})
+		w := New(Config{
+			Kube:    kubetest.EnforceRBAC(t, kube, "../../../deploy/pools/rbac.yaml"),
+			Storage: s,
+			Log:     slog.New(slog.DiscardHandler),
+			Node:    n,
+			Run:     run,
+		})
 		for _, tagged = range []bool{false, true, true} {
 			if err := w.Reconcile(t.Context()); err != nil {
 				t.Fatal(err)
@@ -59,7 +65,8 @@ func TestTaggedVolumeGroup(t *testing.T) {
 	if err := kube.List(t.Context(), classes); err != nil || len(classes.Items) != 2 {
 		t.Fatalf("got storage classes %+v, %v; want two", classes.Items, err)
 	}
-	if sc := classes.Items[1]; sc.Name != "linstor-data-r2" || sc.Parameters["linstor.csi.linbit.com/placementCount"] != "2" {
+	if sc := classes.Items[1]; sc.Name != "linstor-data-r2" ||
+		sc.Parameters["linstor.csi.linbit.com/placementCount"] != "2" {
 		t.Errorf("got storage class %+v, want linstor-data-r2 with two replicas", sc)
 	}
 }

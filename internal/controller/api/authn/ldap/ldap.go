@@ -69,7 +69,8 @@ func (d *Directory) Authenticate(ctx context.Context, user, password string) ([]
 	conn.SetTimeout(timeout)
 	dn := strings.ReplaceAll(d.cfg.DN, placeholder, ldap.EscapeDN(user))
 	err = conn.Bind(dn, password)
-	if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInvalidDNSyntax) {
+	if ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultNoSuchObject,
+		ldap.LDAPResultInvalidDNSyntax) {
 		return nil, errors.Join(authn.ErrInvalidCredentials, err)
 	}
 	if err != nil {
@@ -122,7 +123,8 @@ func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error)
 	if err == nil && len(found.Entries) == 1 {
 		return found.Entries[0], nil
 	}
-	if err != nil && !ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInsufficientAccessRights, ldap.LDAPResultInvalidDNSyntax) {
+	if err != nil && !ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInsufficientAccessRights,
+		ldap.LDAPResultInvalidDNSyntax) {
 		return nil, fmt.Errorf("read the user's groups: %w", err)
 	}
 	if !strings.Contains(d.cfg.SearchFilter, placeholder) {
@@ -140,7 +142,9 @@ func (d *Directory) entry(conn *ldap.Conn, dn, user string) (*ldap.Entry, error)
 // role that was granted to the name.
 func (d *Directory) isCanonicalName(e *ldap.Entry, user string) bool {
 	if e == nil {
-		return strings.Join(strings.Fields(user), " ") == user && !strings.ContainsFunc(user, func(r rune) bool { return !unicode.IsPrint(r) })
+		return strings.Join(strings.Fields(user), " ") == user && !strings.ContainsFunc(user, func(r rune) bool {
+			return !unicode.IsPrint(r)
+		})
 	}
 	var names []string
 	for _, a := range d.nameAttrs {

@@ -39,7 +39,8 @@ func (fakeDirectory) Search(_ string, req server.SearchRequest, _ net.Conn) (ser
 	if strings.Contains(req.BaseDN, "@") {
 		return server.ServerSearchResult{ResultCode: server.LDAPResultInvalidDNSyntax}, nil
 	}
-	if canonicalDN(req.BaseDN) == alice || strings.Contains(req.Filter, "(uid=alice)") && strings.Contains(req.Filter, "storage") {
+	if canonicalDN(req.BaseDN) == alice ||
+		(strings.Contains(req.Filter, "(uid=alice)") && strings.Contains(req.Filter, "storage")) {
 		out.Entries = []*server.Entry{{DN: alice, Attributes: []*server.EntryAttribute{
 			{Name: "objectClass", Values: []string{"person"}}, {Name: "uid", Values: []string{"alice"}},
 			{Name: "memberOf", Values: []string{"cn=storage,ou=groups,dc=example"}}}}}
@@ -73,9 +74,14 @@ func TestAuthenticate(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			d := ldap.New(ldap.Config{URI: "ldap://" + l.Addr().String(), DN: "uid={user},ou=people,dc=example", SearchBase: "dc=example", SearchFilter: tt.filter})
+			d := ldap.New(ldap.Config{
+				URI:          "ldap://" + l.Addr().String(),
+				DN:           "uid={user},ou=people,dc=example",
+				SearchBase:   "dc=example",
+				SearchFilter: tt.filter,
+			})
 			groups, err := d.Authenticate(t.Context(), tt.user, tt.password)
-			if errors.Is(err, authn.ErrInvalidCredentials) != tt.rejected || !tt.rejected && err != nil {
+			if errors.Is(err, authn.ErrInvalidCredentials) != tt.rejected || (!tt.rejected && err != nil) {
 				t.Fatalf("Authenticate returned %v", err)
 			}
 			if !tt.rejected && !slices.Contains(groups, "storage") {
@@ -83,12 +89,18 @@ func TestAuthenticate(t *testing.T) {
 			}
 		})
 	}
-	d := ldap.New(ldap.Config{URI: "ldap://" + l.Addr().String(), DN: "{user}@example", SearchBase: "dc=example", SearchFilter: "(&(uid={user})(memberOf=cn=storage,ou=groups,dc=example))"})
+	d := ldap.New(ldap.Config{
+		URI:          "ldap://" + l.Addr().String(),
+		DN:           "{user}@example",
+		SearchBase:   "dc=example",
+		SearchFilter: "(&(uid={user})(memberOf=cn=storage,ou=groups,dc=example))",
+	})
 	if groups, err := d.Authenticate(t.Context(), "alice", "right"); err != nil || !slices.Contains(groups, "storage") {
 		t.Errorf("login by email address: groups = %v, err = %v", groups, err)
 	}
 	d = ldap.New(ldap.Config{URI: "ldap://127.0.0.1:1", DN: "uid={user}"})
-	if _, err := d.Authenticate(t.Context(), "alice", "right"); err == nil || errors.Is(err, authn.ErrInvalidCredentials) {
+	if _, err := d.Authenticate(t.Context(), "alice", "right"); err == nil ||
+		errors.Is(err, authn.ErrInvalidCredentials) {
 		t.Errorf("unreachable directory: err = %v, want a connection error", err)
 	}
 }

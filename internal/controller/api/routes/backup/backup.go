@@ -25,14 +25,63 @@ const (
 func Routes() []routes.Route {
 	return append(linstorRoutes(), []routes.Route{
 		{Method: "GET", Path: path, NeedsCatalog: true, Read: list},
-		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupCreate], Write: create, NoWait: true},
-		{Method: "POST", Path: path + "/restore", Success: 201, NeedsCatalog: true, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupRestore], Write: restore, NoWait: true},
-		{Method: "POST", Path: path + "/verify", Success: 201, NeedsCatalog: true, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupVerify], Write: verify, NoWait: true},
-		{Method: "POST", Path: path + "/ship", Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupShip], Write: send, NoWait: true},
-		{Method: "POST", Path: receivePath, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.BackupReceive], Write: receive, NoWait: true},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.BackupCreate],
+			Write:   create,
+			NoWait:  true,
+		},
+		{
+			Method:       "POST",
+			Path:         path + "/restore",
+			Success:      201,
+			NeedsCatalog: true,
+			Mask:         mask | v1.MaskCreate,
+			Body:         routes.New[v1.BackupRestore],
+			Write:        restore,
+			NoWait:       true,
+		},
+		{
+			Method:       "POST",
+			Path:         path + "/verify",
+			Success:      201,
+			NeedsCatalog: true,
+			Mask:         mask | v1.MaskCreate,
+			Body:         routes.New[v1.BackupVerify],
+			Write:        verify,
+			NoWait:       true,
+		},
+		{
+			Method:  "POST",
+			Path:    path + "/ship",
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.BackupShip],
+			Write:   send,
+			NoWait:  true,
+		},
+		{
+			Method:  "POST",
+			Path:    receivePath,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.BackupReceive],
+			Write:   receive,
+			NoWait:  true,
+		},
 		{Method: "GET", Path: receivePath + "/{id}", Read: receiveStatus},
 		{Method: "DELETE", Path: receivePath + "/{id}", Mask: mask | v1.MaskDelete, Write: abortReceive, NoWait: true},
-		{Method: "POST", Path: path + "/abort", Mask: mask | v1.MaskModify, Body: routes.New[v1.BackupAbort], Write: abort, NoWait: true},
+		{
+			Method: "POST",
+			Path:   path + "/abort",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.BackupAbort],
+			Write:  abort,
+			NoWait: true,
+		},
 		{Method: "POST", Path: path + "/info", NeedsCatalog: true, Body: routes.New[v1.BackupInfoRequest], Read: info},
 		{Method: "DELETE", Path: path, NeedsCatalog: true, Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
 		{Method: "GET", Path: "/view/backup/queue", Read: queue},
@@ -81,11 +130,19 @@ func abort(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			continue
 		}
 		Fail(tx, t, "it was aborted", true)
-		out = append(out, v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + routes.TransferKindName(t.Kind) + " of resource '" + t.Definition + "' was aborted.",
-			Details: "Its leftovers are being removed.", ObjRefs: map[string]string{"RscDfn": t.Definition, "Snapshot": t.Snapshot, "Remote": rem.Name}})
+		out = append(out, v1.ApiCallRc{
+			RetCode: v1.Modified,
+			Message: "The " + routes.TransferKindName(t.Kind) + " of resource '" + t.Definition + "' was aborted.",
+			Details: "Its leftovers are being removed.",
+			ObjRefs: map[string]string{"RscDfn": t.Definition, "Snapshot": t.Snapshot, "Remote": rem.Name},
+		})
 	}
 	if len(out) == 0 {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No backup or restore of resource '" + in.RscName + "' is in progress on remote '" + rem.Name + "'."}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.WarnNotFound,
+			Message: "No backup or restore of resource '" + in.RscName + "' is in progress on remote '" +
+				rem.Name + "'.",
+		}}, nil
 	}
 	return out, nil
 }

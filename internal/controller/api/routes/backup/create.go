@@ -34,13 +34,27 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // enqueue adds a transfer for a new backup. The template provides the fields that are already known: the
 // schedule run, or the destination in another cluster.
-func enqueue(tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCreate, template *model.Transfer) ([]v1.ApiCallRc, error) {
+func enqueue(
+	tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCreate, template *model.Transfer,
+) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, in.RscName)
 	if err != nil {
 		return nil, err
 	}
-	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: rem.Name, Definition: d.Name, Snapshot: in.SnapName,
-		PreferredNode: in.NodeName, Incremental: in.Incremental == nil || *in.Incremental, Phase: model.TransferQueued, Requested: tx.Now, Schedule: template.Schedule, Retries: template.Retries, To: template.To}
+	t := &model.Transfer{
+		ID:            tx.NewUUID(),
+		Kind:          model.TransferBackup,
+		Remote:        rem.Name,
+		Definition:    d.Name,
+		Snapshot:      in.SnapName,
+		PreferredNode: in.NodeName,
+		Incremental:   in.Incremental == nil || *in.Incremental,
+		Phase:         model.TransferQueued,
+		Requested:     tx.Now,
+		Schedule:      template.Schedule,
+		Retries:       template.Retries,
+		To:            template.To,
+	}
 	if err := checkShippable(tx.World, d, in.NodeName); err != nil {
 		return nil, err
 	}
@@ -71,9 +85,13 @@ func enqueue(tx *model.Tx, r *routes.Request, rem *model.Remote, in *v1.BackupCr
 		t.Objects = []string{ClaimKey(t)}
 	}
 	tx.PutTransfer(t)
-	started := v1.ApiCallRc{RetCode: v1.Created, Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' started.", d.Name, rem.Name),
-		Details: "The snapshot is '" + s.Name + "' and the backup ID is '" + t.Backup + "'. See 'backup list " + rem.Name + "'.",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": rem.Name, "UUID": s.UUID}}
+	started := v1.ApiCallRc{
+		RetCode: v1.Created,
+		Message: fmt.Sprintf("Backup of resource '%s' to remote '%s' started.", d.Name, rem.Name),
+		Details: "The snapshot is '" + s.Name + "' and the backup ID is '" + t.Backup + "'. See 'backup list " +
+			rem.Name + "'.",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": rem.Name, "UUID": s.UUID},
+	}
 	return append([]v1.ApiCallRc{started}, out...), nil
 }
 
@@ -104,7 +122,9 @@ func checkSource(w *model.World, t *model.Transfer, s *model.SnapshotDefinition)
 }
 
 // requestSnapshot requests a new snapshot for a backup.
-func requestSnapshot(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
+func requestSnapshot(
+	tx *model.Tx, r *routes.Request, t *model.Transfer,
+) (*model.SnapshotDefinition, []v1.ApiCallRc, error) {
 	n := t.Snapshot
 	for at := tx.Now; n == ""; at = at.Add(time.Second) {
 		// Snapshot names have a resolution of one second.
@@ -149,7 +169,10 @@ func requestSnapshot(tx *model.Tx, r *routes.Request, t *model.Transfer) (*model
 // backupName returns a name that is unique among the backups of the resource.
 func backupName(tx *model.Tx, t *model.Transfer) backupmanifest.Name {
 	n := backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot, Suffix: tx.Props()[keySuffix]}
-	if _, stamped := backupmanifest.ParseManifestKey(backupmanifest.Name{Resource: t.Definition, Time: t.Snapshot}.ManifestKey()); !stamped || !t.OwnsSnapshot {
+	if _, stamped := backupmanifest.ParseManifestKey(backupmanifest.Name{
+		Resource: t.Definition,
+		Time:     t.Snapshot,
+	}.ManifestKey()); !stamped || !t.OwnsSnapshot {
 		n.Time, n.Snapshot = backupmanifest.SnapshotName(tx.Now), t.Snapshot
 	}
 	return n
@@ -157,11 +180,16 @@ func backupName(tx *model.Tx, t *model.Transfer) backupmanifest.Name {
 
 // checkAvailable rejects a snapshot that is not available on any node.
 func checkAvailable(s *model.SnapshotDefinition) error {
-	if s.Deleting == nil && s.Group == "" && slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool { return n.Created != nil && n.Deleting == nil }) {
+	if s.Deleting == nil && s.Group == "" && slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+		return n.Created != nil && n.Deleting == nil
+	}) {
 		return nil
 	}
-	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' cannot be backed up.", s.Name, s.Definition).
-		Because("it has not been taken, or is being deleted").Fix("See 'snapshot list', or omit the snapshot name to take a new snapshot.").Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
+	return apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' cannot be backed up.",
+		s.Name, s.Definition).
+		Because("it has not been taken, or is being deleted").
+		Fix("See 'snapshot list', or omit the snapshot name to take a new snapshot.").Ref("RscDfn", s.Definition).
+		Ref("Snapshot", s.Name)
 }
 
 // checkShippable returns an error if no replica of a resource can be shipped or, if a node is requested, if
@@ -170,7 +198,8 @@ func checkShippable(w *model.World, d *model.Definition, node string) error {
 	if node != "" {
 		r, ok := w.Resources.Get(d.Name, node)
 		if !ok {
-			return apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, node), "RscDfn", d.Name, "Node", node)
+			return apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, node), "RscDfn", d.Name,
+				"Node", node)
 		}
 		if reason := unshippableReason(w, r); reason != "" {
 			return unshippableError(d.Name, reason).Ref("Node", r.Node)
@@ -192,8 +221,10 @@ func checkShippable(w *model.World, d *model.Definition, node string) error {
 }
 
 func unshippableError(definition, reason string) *apierror.Error {
-	return apierror.New(v1.FailSnapshotsNotSupported, "Resource '%s' cannot be backed up.", definition).Because("%s", reason).
-		Fix("Use storage pools of kind %s.", capability.Names(capability.Shippable|capability.Thin)).Ref("RscDfn", definition)
+	return apierror.New(v1.FailSnapshotsNotSupported, "Resource '%s' cannot be backed up.", definition).
+		Because("%s", reason).
+		Fix("Use storage pools of kind %s.", capability.Names(capability.Shippable|capability.Thin)).
+		Ref("RscDfn", definition)
 }
 
 // unshippableReason returns why the data of a replica cannot be shipped, or "" if it can.
@@ -203,7 +234,8 @@ func unshippableReason(w *model.World, r *model.Resource) string {
 	}
 	for _, v := range r.Volumes {
 		if p, ok := w.Pools.Get(r.Node, v.Pool); !ok || !capability.Of(p.Kind).Has(capability.Shippable) {
-			return fmt.Sprintf("volume %d on node '%s' is in storage pool '%s', whose kind cannot be shipped", v.Number, r.Node, v.Pool)
+			return fmt.Sprintf("volume %d on node '%s' is in storage pool '%s', whose kind cannot be shipped",
+				v.Number, r.Node, v.Pool)
 		}
 	}
 	return ""

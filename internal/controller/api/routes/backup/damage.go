@@ -82,7 +82,7 @@ func RecordListing(tx *model.Tx, remote, prefix string, c *backupmanifest.Catalo
 			return false
 		}
 		b, exists := c.Find(d.Backup)
-		return !exists || d.Kind == model.DamageIncomplete && c.Defect(b) == ""
+		return !exists || (d.Kind == model.DamageIncomplete && c.Defect(b) == "")
 	}, found...)
 }
 

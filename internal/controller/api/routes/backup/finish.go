@@ -154,7 +154,8 @@ func FinishRestores(tx *model.Tx) {
 			continue
 		}
 		if isReverted(tx.World, t) {
-			Fail(tx, t, "no replica could be created from the backup, and the resource was reverted to its previous data; 'holdfast status' shows the reason", false)
+			Fail(tx, t, "no replica could be created from the backup, and the resource was reverted to its previous "+
+				"data; 'holdfast status' shows the reason", false)
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
@@ -173,7 +174,7 @@ func FinishRestores(tx *model.Tx) {
 // FailOrphaned fails the transfers that cannot complete because their snapshot, remote or node was deleted.
 func FailOrphaned(tx *model.Tx) {
 	for _, t := range allTransfers(tx.World) {
-		if t.Phase != model.TransferQueued && t.Phase != model.TransferRunning || t.Kind == model.TransferDelete {
+		if (t.Phase != model.TransferQueued && t.Phase != model.TransferRunning) || t.Kind == model.TransferDelete {
 			continue
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)

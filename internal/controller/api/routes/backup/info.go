@@ -19,7 +19,8 @@ func selectBackup(r *routes.Request, id, resource, snapshot string) (*backupmani
 	rem := r.Param("remote")
 	if id == "" && resource == "" && snapshot == "" {
 		return nil, apierror.New(v1.FailInvalidRequest, "The request does not specify a backup.").
-			Because("fields 'last_backup', 'src_rsc_name' and 'src_snap_name' are all empty").Fix("Specify a backup ID, or a resource to select its newest backup.")
+			Because("fields 'last_backup', 'src_rsc_name' and 'src_snap_name' are all empty").
+			Fix("Specify a backup ID, or a resource to select its newest backup.")
 	}
 	for _, b := range slices.Backward(r.Catalog.Backups) {
 		idMatches := id == "" || b.ID() == backupmanifest.IDOf(id)
@@ -30,7 +31,8 @@ func selectBackup(r *routes.Request, id, resource, snapshot string) (*backupmani
 		}
 	}
 	return nil, apierror.New(v1.FailNotFoundBackup, "Remote '%s' has no such backup.", rem).
-		Because("no backup matches ID '%s', resource '%s' and snapshot '%s'", id, resource, snapshot).Fix("See 'backup list %s'.", rem).Ref("Remote", rem)
+		Because("no backup matches ID '%s', resource '%s' and snapshot '%s'", id, resource, snapshot).
+		Fix("See 'backup list %s'.", rem).Ref("Remote", rem)
 }
 
 // selectForRestore is like selectBackup but rejects an ambiguous choice. Without DRBD, each node has
@@ -78,7 +80,14 @@ func info(w *model.World, r *routes.Request) (any, error) {
 	if missing != "" {
 		return nil, notRestorableError(r.Param("remote"), b, "its base backup '"+missing+"' is missing")
 	}
-	out := v1.BackupInfo{Rsc: b.Resource, Snap: b.SnapshotName(), Full: chain[0].Name.ManifestKey(), Latest: b.ID(), Count: int32(len(chain)), Storpools: []v1.BackupInfoStorPool{}}
+	out := v1.BackupInfo{
+		Rsc:       b.Resource,
+		Snap:      b.SnapshotName(),
+		Full:      chain[0].Name.ManifestKey(),
+		Latest:    b.ID(),
+		Count:     int32(len(chain)),
+		Storpools: []v1.BackupInfoStorPool{},
+	}
 	for _, nr := range b.Numbers() {
 		v, ok := b.Manifest.Storage(nr)
 		if !ok || v.Pool == nil {
@@ -87,12 +96,19 @@ func info(w *model.World, r *routes.Request) (any, error) {
 		i := slices.IndexFunc(out.Storpools, func(p v1.BackupInfoStorPool) bool { return p.Name == v.Pool.Name })
 		if i < 0 {
 			i = len(out.Storpools)
-			out.Storpools = append(out.Storpools, v1.BackupInfoStorPool{Name: v.Pool.Name, ProviderKind: v.Pool.Provider})
+			out.Storpools = append(out.Storpools, v1.BackupInfoStorPool{
+				Name:         v.Pool.Name,
+				ProviderKind: v.Pool.Provider,
+			})
 		}
 		p := &out.Storpools[i]
 		for j, member := range slices.Backward(chain) {
 			for _, o := range dataObjects(member, nr) {
-				row := v1.BackupInfoVolume{Name: o.Key, LayerType: v1.LayerTypeStorage, DlSizeKiB: kib(member.Bytes[o.Key])}
+				row := v1.BackupInfoVolume{
+					Name:      o.Key,
+					LayerType: v1.LayerTypeStorage,
+					DlSizeKiB: kib(member.Bytes[o.Key]),
+				}
 				if j == len(chain)-1 {
 					row.AllocSizeKiB, row.UsableSizeKiB = v.SnapshotAllocated, v.Usable
 				}

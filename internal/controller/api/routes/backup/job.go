@@ -31,7 +31,8 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 		n, onNode = s.On(t.Node)
 	}
 	if !onNode {
-		return job, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is no longer on node '%s'.", t.Snapshot, t.Definition, t.Node)
+		return job, apierror.New(v1.FailNotFoundSnapshot, "Snapshot '%s' of resource '%s' is no longer on node '%s'.",
+			t.Snapshot, t.Definition, t.Node)
 	}
 	if t.Kind == model.TransferRestore || t.Kind == model.TransferRestoreTest {
 		job.Kind, job.Check = link.ShipDownload, t.Kind == model.TransferRestoreTest
@@ -42,9 +43,17 @@ func Job(w *model.World, t *model.Transfer, c *backupmanifest.Catalog) (link.Shi
 		}
 		return job, err
 	}
-	name, _ := backupmanifest.ParseManifestKey(backupmanifest.Name{Resource: t.Definition, Time: t.Backup[len(t.Definition)+1:]}.ManifestKey())
+	name, _ := backupmanifest.ParseManifestKey(backupmanifest.Name{
+		Resource: t.Definition,
+		Time:     t.Backup[len(t.Definition)+1:],
+	}.ManifestKey())
 	for _, d := range n.Devices {
-		job.Volumes = append(job.Volumes, link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, Objects: []link.ShipObject{{Key: name.Volume("", d.Number)}}})
+		job.Volumes = append(job.Volumes, link.ShipVolume{
+			Number:  d.Number,
+			UUID:    d.UUID,
+			Pool:    d.Pool,
+			Objects: []link.ShipObject{{Key: name.Volume("", d.Number)}},
+		})
 	}
 	setBaseDevices(w, t, job.Volumes)
 	return job, nil
@@ -87,7 +96,12 @@ func jobRemote(w *model.World, t *model.Transfer) (link.Remote, error) {
 	case t.From != nil && t.From.Linstor != nil:
 		return link.Remote{}, nil // see Job
 	case t.From != nil:
-		return link.Remote{Offer: &link.Offer{Addresses: t.From.Addresses, Port: t.From.Port, Fingerprint: t.From.Fingerprint, Token: t.From.Token}}, nil
+		return link.Remote{Offer: &link.Offer{
+			Addresses:   t.From.Addresses,
+			Port:        t.From.Port,
+			Fingerprint: t.From.Fingerprint,
+			Token:       t.From.Token,
+		}}, nil
 	}
 	rem, err := remote.Find(w, t.Remote, model.RemoteS3)
 	if err != nil {
@@ -108,13 +122,17 @@ func baseDevice(s *model.SnapshotDefinition, node string, number int) string {
 
 // volumesToRead returns the volumes of a backup with the objects that contain their data. If devices is nil,
 // the objects are read but not written to a device.
-func volumesToRead(devices []model.SnapshotDevice, t *model.Transfer, c *backupmanifest.Catalog) ([]link.ShipVolume, error) {
+func volumesToRead(
+	devices []model.SnapshotDevice, t *model.Transfer, c *backupmanifest.Catalog,
+) ([]link.ShipVolume, error) {
 	b, ok := c.Find(t.Backup)
 	if !ok {
-		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' no longer exists on remote '%s'.", t.Backup, t.Remote).Fix("Choose another backup; see 'backup list %s'.", t.Remote)
+		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' no longer exists on remote '%s'.",
+			t.Backup, t.Remote).Fix("Choose another backup; see 'backup list %s'.", t.Remote)
 	}
 	if reason := c.RestoreProblem(b); reason != "" {
-		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", t.Backup).Because("%s", reason).Fix("Choose another backup; see 'backup list %s'.", t.Remote)
+		return nil, apierror.New(v1.FailNotFoundBackup, "Backup '%s' cannot be restored.", t.Backup).
+			Because("%s", reason).Fix("Choose another backup; see 'backup list %s'.", t.Remote)
 	}
 	chain, _ := c.Chain(b)
 	var out []link.ShipVolume
@@ -125,7 +143,12 @@ func volumesToRead(devices []model.SnapshotDevice, t *model.Transfer, c *backupm
 	}
 	for _, d := range devices {
 		storage, _ := b.Manifest.Storage(d.Number)
-		v := link.ShipVolume{Number: d.Number, UUID: d.UUID, Pool: d.Pool, SizeKiB: max(storage.Usable, b.Manifest.Definition.Volumes[volumeKey(d.Number)].SizeKiB)}
+		v := link.ShipVolume{
+			Number:  d.Number,
+			UUID:    d.UUID,
+			Pool:    d.Pool,
+			SizeKiB: max(storage.Usable, b.Manifest.Definition.Volumes[volumeKey(d.Number)].SizeKiB),
+		}
 		for _, member := range chain {
 			v.Objects = append(v.Objects, dataObjects(member, d.Number)...)
 		}

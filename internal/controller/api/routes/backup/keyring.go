@@ -26,9 +26,15 @@ func newKeyring(tx *model.Tx, m *backupmanifest.Manifest, passphrase string) (*k
 	if passphrase == "" || m.LUKS == nil {
 		return k, nil
 	}
-	k.source, err = masterkey.Unlock(masterkey.Record{Hash: m.LUKS.Hash, Key: m.LUKS.Key, Salt: m.LUKS.Salt, Derivation: m.LUKS.Derivation}, passphrase)
+	k.source, err = masterkey.Unlock(masterkey.Record{
+		Hash:       m.LUKS.Hash,
+		Key:        m.LUKS.Key,
+		Salt:       m.LUKS.Salt,
+		Derivation: m.LUKS.Derivation,
+	}, passphrase)
 	if err != nil {
-		return nil, apierror.New(v1.FailInvalidCryptPassphrase, "Cannot unlock the volumes of the backup.").Because("field 'passphrase': %v", err).
+		return nil, apierror.New(v1.FailInvalidCryptPassphrase, "Cannot unlock the volumes of the backup.").
+			Because("field 'passphrase': %v", err).
 			Fix("Specify the master passphrase of the cluster that created the backup.").Wrap(err)
 	}
 	return k, nil
@@ -41,8 +47,10 @@ func (k *keyring) reencrypt(tx *model.Tx, sealed string) (string, error) {
 	}
 	plain, err := k.source.Decrypt(sealed)
 	if err != nil {
-		return "", apierror.New(v1.FailInvalidCryptPassphrase, "The volumes of the backup are encrypted, and their passphrases cannot be decrypted.").
-			Because("they were created by a cluster with a different master key").Fix("Specify that cluster's master passphrase with --passphrase.").Wrap(err)
+		return "", apierror.New(v1.FailInvalidCryptPassphrase,
+			"The volumes of the backup are encrypted, and their passphrases cannot be decrypted.").
+			Because("they were created by a cluster with a different master key").
+			Fix("Specify that cluster's master passphrase with --passphrase.").Wrap(err)
 	}
 	return k.local.Encrypt(plain, tx.Random)
 }

@@ -23,11 +23,48 @@ import (
 func linstorRoutes() []routes.Route {
 	const base = "/internal/backups/"
 	return []routes.Route{
-		{Method: "POST", Path: base + "requestPrevSnap", Body: routes.New[v1.LinstorBaseRequest], AllowedSource: senderAddress, WrapError: rejectResponse, Read: linstorBase},
-		{Method: "POST", Path: base + "requestShip", Mask: mask | v1.MaskCreate, Body: routes.New[v1.LinstorShipRequest], AllowedSource: senderAddress, WrapError: rejectResponse, Write: linstorShip, WrapSuccess: acceptResponse, NoWait: true},
-		{Method: "POST", Path: base + "requestReceive", Mask: mask | v1.MaskModify, Body: routes.New[v1.LinstorReceiveRequest], Write: linstorReceive, NoWait: true},
-		{Method: "POST", Path: base + "requestReceiveDone", Body: routes.New[v1.LinstorDone], Read: func(*model.World, *routes.Request) (any, error) { return []v1.ApiCallRc{}, nil }},
-		{Method: "POST", Path: base + "requestPrepareAbort", Mask: mask | v1.MaskModify, Body: routes.New[v1.LinstorAbort], AllowedSource: senderAddress, Write: linstorAbort, NoWait: true},
+		{
+			Method:        "POST",
+			Path:          base + "requestPrevSnap",
+			Body:          routes.New[v1.LinstorBaseRequest],
+			AllowedSource: senderAddress,
+			WrapError:     rejectResponse,
+			Read:          linstorBase,
+		},
+		{
+			Method:        "POST",
+			Path:          base + "requestShip",
+			Mask:          mask | v1.MaskCreate,
+			Body:          routes.New[v1.LinstorShipRequest],
+			AllowedSource: senderAddress,
+			WrapError:     rejectResponse,
+			Write:         linstorShip,
+			WrapSuccess:   acceptResponse,
+			NoWait:        true,
+		},
+		{
+			Method: "POST",
+			Path:   base + "requestReceive",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.LinstorReceiveRequest],
+			Write:  linstorReceive,
+			NoWait: true,
+		},
+		{
+			Method: "POST",
+			Path:   base + "requestReceiveDone",
+			Body:   routes.New[v1.LinstorDone],
+			Read:   func(*model.World, *routes.Request) (any, error) { return []v1.ApiCallRc{}, nil },
+		},
+		{
+			Method:        "POST",
+			Path:          base + "requestPrepareAbort",
+			Mask:          mask | v1.MaskModify,
+			Body:          routes.New[v1.LinstorAbort],
+			AllowedSource: senderAddress,
+			Write:         linstorAbort,
+			NoWait:        true,
+		},
 	}
 }
 
@@ -44,12 +81,16 @@ func senderAddress(w *model.World, r *routes.Request) (string, error) {
 	}
 	rem, ok := w.Remotes.Get(remoteOf(w, cluster))
 	if !ok {
-		return "", apierror.New(v1.FailBackupUnknownCluster, "Cluster '%s' is unknown.", cluster).Because("no remote has that cluster ID").
-			Fix("Create a remote for it on the receiving cluster: 'remote create linstor NAME URL --cluster-id %s'.", cluster)
+		return "", apierror.New(v1.FailBackupUnknownCluster, "Cluster '%s' is unknown.", cluster).
+			Because("no remote has that cluster ID").
+			Fix("Create a remote for it on the receiving cluster: 'remote create linstor NAME URL --cluster-id %s'.",
+				cluster)
 	}
 	if rem.Holdfast || remote.IsLocal(w, rem) {
-		return "", apierror.New(v1.FailAccessDeniedCommand, "Requests without credentials are not accepted for cluster '%s'.", cluster).
-			Because("that cluster runs Holdfast, which does not use this endpoint").Fix("If it now runs LINSTOR, update the remote with 'remote modify linstor'.")
+		return "", apierror.New(v1.FailAccessDeniedCommand,
+			"Requests without credentials are not accepted for cluster '%s'.", cluster).
+			Because("that cluster runs Holdfast, which does not use this endpoint").
+			Fix("If it now runs LINSTOR, update the remote with 'remote modify linstor'.")
 	}
 	return rem.Endpoint, nil
 }
@@ -60,7 +101,12 @@ func acceptResponse(*routes.Request, []v1.ApiCallRc) any {
 }
 
 func rejectResponse(rc v1.ApiCallRc) any {
-	return v1.LinstorShip{Responses: []v1.LinstorMessage{{ReturnCode: rc.RetCode, Message: rc.Message, Cause: rc.Cause, Correction: rc.Correction}}}
+	return v1.LinstorShip{Responses: []v1.LinstorMessage{{
+		ReturnCode: rc.RetCode,
+		Message:    rc.Message,
+		Cause:      rc.Cause,
+		Correction: rc.Correction,
+	}}}
 }
 
 // linstorBase asks LINSTOR to send a full snapshot. An incremental transfer depends on block identities that
@@ -73,20 +119,30 @@ func linstorBase(*model.World, *routes.Request) (any, error) {
 func linstorShip(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.LinstorShipRequest)
 	if !in.UseZstd {
-		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").Because("the sending node does not compress it").Fix("Install zstd on the sending nodes, and restart their satellites.")
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").
+			Because("the sending node does not compress it").
+			Fix("Install zstd on the sending nodes, and restart their satellites.")
 	}
 	m, err := backupmanifest.Parse(in.MetaData)
 	if err != nil {
-		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").Because("field 'metaData': %v", err).Fix("Ship it again.").Wrap(err)
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot receive the snapshot.").
+			Because("field 'metaData': %v", err).Fix("Ship it again.").Wrap(err)
 	}
-	name := backupmanifest.Name{Resource: m.Resource, Time: backupmanifest.SnapshotName(tx.Now), Snapshot: in.SrcBackupName}
+	name := backupmanifest.Name{
+		Resource: m.Resource,
+		Time:     backupmanifest.SnapshotName(tx.Now),
+		Snapshot: in.SrcBackupName,
+	}
 	m.BasedOn, m.Volumes = "", map[string][]backupmanifest.Data{}
 	for nr := range m.Definition.Volumes {
 		if number, err := strconv.Atoi(nr); err == nil {
 			m.Volumes[nr] = []backupmanifest.Data{{Name: name.Volume("", number)}}
 		}
 	}
-	from := &model.Sender{Cluster: in.SrcClusterID, Linstor: &model.LinstorSender{Remote: in.SrcL2LRemoteName, CallbackID: in.SrcStltRemoteName}}
+	from := &model.Sender{
+		Cluster: in.SrcClusterID,
+		Linstor: &model.LinstorSender{Remote: in.SrcL2LRemoteName, CallbackID: in.SrcStltRemoteName},
+	}
 	if from.Meta, err = json.Marshal(m); err != nil {
 		return nil, err
 	}
@@ -94,7 +150,13 @@ func linstorShip(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	want := v1.BackupRestore{TargetRscName: in.DstRscName, NodeName: in.DstNodeName, StorPoolMap: poolMap(in.StorPoolRenameMap, in.DstStorPool), DownloadOnly: in.DownloadOnly, DstRscGrp: in.DstRscGrp}
+	want := v1.BackupRestore{
+		TargetRscName: in.DstRscName,
+		NodeName:      in.DstNodeName,
+		StorPoolMap:   poolMap(in.StorPoolRenameMap, in.DstStorPool),
+		DownloadOnly:  in.DownloadOnly,
+		DstRscGrp:     in.DstRscGrp,
+	}
 	if want.NodeName == "" {
 		if want.NodeName, err = nodeWithMostSpace(tx.World, &c.Backups[0], want.StorPoolMap); err != nil {
 			return nil, err
@@ -110,8 +172,15 @@ func linstorShip(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 // LinstorReceiveRequest returns the request that tells a LINSTOR cluster where to send a snapshot. It returns
 // false if the node is not listening yet.
 func LinstorReceiveRequest(w *model.World, t *model.Transfer, rep link.ShipReport) (v1.LinstorReceiveRequest, bool) {
-	out := v1.LinstorReceiveRequest{CanReceive: true, Responses: json.RawMessage("[]"), LinstorRemoteName: t.From.Linstor.Remote, SrcStltRemoteName: t.From.Linstor.CallbackID,
-		StltRemoteName: t.ID, UseZstd: true, DstStltPort: map[string]int{}}
+	out := v1.LinstorReceiveRequest{
+		CanReceive:        true,
+		Responses:         json.RawMessage("[]"),
+		LinstorRemoteName: t.From.Linstor.Remote,
+		SrcStltRemoteName: t.From.Linstor.CallbackID,
+		StltRemoteName:    t.ID,
+		UseZstd:           true,
+		DstStltPort:       map[string]int{},
+	}
 	if rem, ok := w.Remotes.Get(t.Remote); ok {
 		out.RemoteURL = rem.Endpoint
 	}
@@ -146,19 +215,36 @@ func MarkLinstorReceiver(tx *model.Tx, t *model.Transfer) {
 
 // LinstorShipRequest returns the request that asks a LINSTOR cluster to receive a snapshot that a node has
 // prepared.
-func LinstorShipRequest(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time) (v1.LinstorShipRequest, error) {
+func LinstorShipRequest(
+	w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time,
+) (v1.LinstorShipRequest, error) {
 	_, m := BuildManifest(w, t, rep, now)
 	if m.Find(v1.LayerTypeLuks) != nil {
-		return v1.LinstorShipRequest{}, apierror.New(v1.FailInvalidLayerStack, "Encrypted volumes cannot be shipped to LINSTOR.").
-			Because("LINSTOR does not support the way their passphrases are protected").Fix("Ship them to a Holdfast cluster.")
+		return v1.LinstorShipRequest{}, apierror.New(v1.FailInvalidLayerStack,
+			"Encrypted volumes cannot be shipped to LINSTOR.").
+			Because("LINSTOR does not support the way their passphrases are protected").
+			Fix("Ship them to a Holdfast cluster.")
 	}
 	props := maps.Clone(m.Definition.SnapshotProps)
 	props["Backup/Target/SourceSnapDfnUUID"] = m.SnapshotUUID
 	m.Definition.SnapshotProps, m.BasedOn, m.Volumes, m.Holdfast = props, "", map[string][]backupmanifest.Data{}, nil
 	data, err := json.Marshal(m)
-	return v1.LinstorShipRequest{MetaData: data, SrcBackupName: t.Snapshot, SrcClusterID: m.Cluster, SrcL2LRemoteName: t.Remote, SrcStltRemoteName: t.To.Linstor.CallbackID,
-		SrcRscName: t.Definition, DstRscName: t.To.Definition, DstNodeName: t.To.Node, DstStorPool: t.To.Pool, StorPoolRenameMap: t.To.Pools, DstRscGrp: t.To.Group,
-		UseZstd: true, DownloadOnly: t.To.DownloadOnly, ResetData: true}, err
+	return v1.LinstorShipRequest{
+		MetaData:          data,
+		SrcBackupName:     t.Snapshot,
+		SrcClusterID:      m.Cluster,
+		SrcL2LRemoteName:  t.Remote,
+		SrcStltRemoteName: t.To.Linstor.CallbackID,
+		SrcRscName:        t.Definition,
+		DstRscName:        t.To.Definition,
+		DstNodeName:       t.To.Node,
+		DstStorPool:       t.To.Pool,
+		StorPoolRenameMap: t.To.Pools,
+		DstRscGrp:         t.To.Group,
+		UseZstd:           true,
+		DownloadOnly:      t.To.DownloadOnly,
+		ResetData:         true,
+	}, err
 }
 
 // linstorReceive records the address at which a node of a LINSTOR cluster listens for a snapshot from this
@@ -173,15 +259,22 @@ func linstorReceive(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		ports, reason := portsOf(in)
 		if reason != "" {
 			Fail(tx, t, reason, false)
-			return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The snapshot will not be sent: " + reason + "."}}, nil
+			return []v1.ApiCallRc{{
+				RetCode: v1.Modified,
+				Message: "The snapshot will not be sent: " + reason + ".",
+			}}, nil
 		}
 		next, to, l := *t, *t.To, *t.To.Linstor
 		l.Host, l.Ports = in.DstStltIP, ports
 		to.Linstor, next.To = &l, &to
 		tx.PutTransfer(&next)
-		return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The snapshot of resource '" + t.Definition + "' is being sent."}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.Modified,
+			Message: "The snapshot of resource '" + t.Definition + "' is being sent.",
+		}}, nil
 	}
-	return nil, apierror.New(v1.FailNotFoundBackup, "No transfer with that name exists.").Because("it was never offered or has been aborted").Fix("Ship the snapshot again.")
+	return nil, apierror.New(v1.FailNotFoundBackup, "No transfer with that name exists.").
+		Because("it was never offered or has been aborted").Fix("Ship the snapshot again.")
 }
 
 // portsOf returns the ports by volume number, or the reason why the snapshot cannot be sent.

@@ -66,11 +66,27 @@ func withReadStatus(b v1.Backup, t *model.Transfer, c *backupmanifest.Catalog) v
 }
 
 func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *model.Damage) v1.Backup {
-	out := v1.Backup{ID: b.ID(), StartTime: formatMillis(b.Manifest.Started), StartTimestamp: b.Manifest.Started, FinishedTime: formatMillis(b.Manifest.Finished), FinishedTimestamp: b.Manifest.Finished,
-		OriginRsc: b.Manifest.Resource, OriginSnap: b.SnapshotName(), OriginNode: b.Manifest.Node, BasedOnID: b.Manifest.BasedOn, S3: &v1.BackupS3{MetaName: b.Name.ManifestKey()}, Vlms: []v1.BackupVolumes{}}
+	out := v1.Backup{
+		ID:                b.ID(),
+		StartTime:         formatMillis(b.Manifest.Started),
+		StartTimestamp:    b.Manifest.Started,
+		FinishedTime:      formatMillis(b.Manifest.Finished),
+		FinishedTimestamp: b.Manifest.Finished,
+		OriginRsc:         b.Manifest.Resource,
+		OriginSnap:        b.SnapshotName(),
+		OriginNode:        b.Manifest.Node,
+		BasedOnID:         b.Manifest.BasedOn,
+		S3:                &v1.BackupS3{MetaName: b.Name.ManifestKey()},
+		Vlms:              []v1.BackupVolumes{},
+	}
 	for _, nr := range b.Numbers() {
 		for _, d := range b.Manifest.Volumes[strconv.Itoa(nr)] {
-			out.Vlms = append(out.Vlms, v1.BackupVolumes{VlmNr: int64(nr), FinishedTime: formatMillis(d.Finished), FinishedTimestamp: d.Finished, S3: &v1.BackupVolumesS3{Key: d.Name}})
+			out.Vlms = append(out.Vlms, v1.BackupVolumes{
+				VlmNr:             int64(nr),
+				FinishedTime:      formatMillis(d.Finished),
+				FinishedTimestamp: d.Finished,
+				S3:                &v1.BackupVolumesS3{Key: d.Name},
+			})
 		}
 	}
 	out.Unreplicated = diskOf(b) != ""
@@ -94,18 +110,35 @@ func lastVerification(w *model.World, rem string, b *backupmanifest.Backup) *v1.
 			continue
 		}
 		if out == nil || t.Ended.UnixMilli() > out.Timestamp {
-			out = &v1.BackupVerification{Timestamp: t.Ended.UnixMilli(), DurationMS: t.Ended.Sub(t.Requested).Milliseconds(), SizeKiB: kib(t.Bytes),
-				Restored: t.Kind == model.TransferRestoreTest, FileSystem: t.FileSystem, Problem: t.Problem}
+			out = &v1.BackupVerification{
+				Timestamp:  t.Ended.UnixMilli(),
+				DurationMS: t.Ended.Sub(t.Requested).Milliseconds(),
+				SizeKiB:    kib(t.Bytes),
+				Restored:   t.Kind == model.TransferRestoreTest,
+				FileSystem: t.FileSystem,
+				Problem:    t.Problem,
+			}
 		}
 	}
 	return out
 }
 
 func renderTransfer(t *model.Transfer, c *backupmanifest.Catalog) v1.Backup {
-	out := v1.Backup{ID: t.Backup, StartTime: formatTime(t.Requested), StartTimestamp: t.Requested.UnixMilli(), OriginRsc: t.Definition, OriginSnap: t.Snapshot,
-		OriginNode: t.Node, Vlms: []v1.BackupVolumes{}, Shipping: t.Active() && t.Phase != model.TransferCleaning, FailMessages: t.Problem, BasedOnID: t.BaseBackup}
+	out := v1.Backup{
+		ID:             t.Backup,
+		StartTime:      formatTime(t.Requested),
+		StartTimestamp: t.Requested.UnixMilli(),
+		OriginRsc:      t.Definition,
+		OriginSnap:     t.Snapshot,
+		OriginNode:     t.Node,
+		Vlms:           []v1.BackupVolumes{},
+		Shipping:       t.Active() && t.Phase != model.TransferCleaning,
+		FailMessages:   t.Problem,
+		BasedOnID:      t.BaseBackup,
+	}
 	if t.Phase == model.TransferDone && t.Problem == "" {
-		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, formatTime(*t.Ended), t.Ended.UnixMilli()
+		out.Success, out.Restorable, out.FinishedTime, out.FinishedTimestamp = true, true, formatTime(*t.Ended),
+			t.Ended.UnixMilli()
 	}
 	out.Progress = progress(t, c)
 	return out
@@ -151,14 +184,22 @@ func formatMillis(at int64) string {
 
 // queue lists the backups that are waiting for a node, grouped by node or by snapshot.
 func queue(w *model.World, r *routes.Request) (any, error) {
-	nodes, snaps, names, remotes := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "snapshots"), routes.NameFilter(r, "resources"), routes.NameFilter(r, "remotes")
+	nodes, snaps, names, remotes := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "snapshots"),
+		routes.NameFilter(r, "resources"), routes.NameFilter(r, "remotes")
 	byNode := map[string][]v1.SnapQueue{}
 	var out v1.BackupQueues
 	for _, t := range Queue(w) {
 		if !snaps.Has(t.Snapshot) || !names.Has(t.Definition) || !remotes.Has(t.Remote) {
 			continue
 		}
-		q := v1.SnapQueue{ResourceName: t.Definition, SnapshotName: t.Snapshot, RemoteName: t.Remote, Incremental: t.Incremental, StartTimestamp: t.Requested.UnixMilli(), PrefNode: t.PreferredNode}
+		q := v1.SnapQueue{
+			ResourceName:   t.Definition,
+			SnapshotName:   t.Snapshot,
+			RemoteName:     t.Remote,
+			Incremental:    t.Incremental,
+			StartTimestamp: t.Requested.UnixMilli(),
+			PrefNode:       t.PreferredNode,
+		}
 		if last := LastSuccessful(w, t.Definition, t.Remote); t.Incremental && last != nil {
 			q.BasedOn = last.Snapshot
 		}

@@ -14,14 +14,28 @@ import (
 )
 
 // BuildManifest returns the object key and the manifest of a backup whose data has been uploaded.
-func BuildManifest(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time) (name string, m backupmanifest.Manifest) {
+func BuildManifest(
+	w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time,
+) (name string, m backupmanifest.Manifest) {
 	s, _ := w.Snapshots.Get(t.Definition, t.Snapshot)
 	if s == nil {
 		s = &model.SnapshotDefinition{}
 	}
 	n, _ := s.On(t.Node)
-	m = backupmanifest.Manifest{Resource: t.Definition, Node: t.Node, Started: t.Requested.UnixMilli(), Finished: now.UnixMilli(), Cluster: w.Props()["Cluster/LocalID"],
-		SnapshotUUID: s.UUID, Volumes: map[string][]backupmanifest.Data{}, Holdfast: &backupmanifest.Extra{Schedule: t.Schedule, Sources: map[string]string{}, Parts: map[string][]backupmanifest.Part{}}}
+	m = backupmanifest.Manifest{
+		Resource:     t.Definition,
+		Node:         t.Node,
+		Started:      t.Requested.UnixMilli(),
+		Finished:     now.UnixMilli(),
+		Cluster:      w.Props()["Cluster/LocalID"],
+		SnapshotUUID: s.UUID,
+		Volumes:      map[string][]backupmanifest.Data{},
+		Holdfast: &backupmanifest.Extra{
+			Schedule: t.Schedule,
+			Sources:  map[string]string{},
+			Parts:    map[string][]backupmanifest.Part{},
+		},
+	}
 	if t.Taken != nil {
 		m.Holdfast.Taken = t.Taken.UnixMilli()
 	}
@@ -73,8 +87,14 @@ func layers(w *model.World, n model.SnapshotNode, rep link.ShipReport) backupman
 		}
 		if n.Stack[i] == v1.LayerTypeDrbd {
 			zero, one := 0, 1
-			l.DRBD = &backupmanifest.DRBDDefinition{PeerSlots: n.PeerSlots, ALStripes: 1, ALStripeSize: 32, Transport: "IP"}
-			l.NodeID, l.PortCount, l.PeerSlots, l.ALStripes, l.ALStripeSize, l.Flags = &zero, &one, n.PeerSlots, 1, 32, 128
+			l.DRBD = &backupmanifest.DRBDDefinition{
+				PeerSlots:    n.PeerSlots,
+				ALStripes:    1,
+				ALStripeSize: 32,
+				Transport:    "IP",
+			}
+			l.NodeID, l.PortCount, l.PeerSlots, l.ALStripes, l.ALStripeSize, l.Flags = &zero, &one,
+				n.PeerSlots, 1, 32, 128
 		}
 		for _, d := range n.Devices {
 			l.Volumes = append(l.Volumes, layerVolume(w, n, d, l.Kind, rep))
@@ -87,7 +107,9 @@ func layers(w *model.World, n model.SnapshotNode, rep link.ShipReport) backupman
 	return below[0]
 }
 
-func layerVolume(w *model.World, n model.SnapshotNode, d model.SnapshotDevice, kind string, rep link.ShipReport) backupmanifest.LayerVolume {
+func layerVolume(
+	w *model.World, n model.SnapshotNode, d model.SnapshotDevice, kind string, rep link.ShipReport,
+) backupmanifest.LayerVolume {
 	v := backupmanifest.LayerVolume{Kind: kind, Number: d.Number}
 	switch kind {
 	case "drbd":
@@ -103,7 +125,8 @@ func layerVolume(w *model.World, n model.SnapshotNode, d model.SnapshotDevice, k
 		v.Pool = &backupmanifest.Pool{Kind: "storPool", Name: p.Name, Provider: p.Kind}
 		for _, r := range rep.Volumes {
 			if r.Number == d.Number && r.Suffix == "" {
-				v.Usable, v.Allocated, v.SnapshotUsable, v.SnapshotAllocated = r.SizeKiB, r.SizeKiB, r.SizeKiB, r.AllocatedKiB
+				v.Usable, v.Allocated, v.SnapshotUsable, v.SnapshotAllocated = r.SizeKiB, r.SizeKiB, r.SizeKiB,
+					r.AllocatedKiB
 			}
 		}
 	}
@@ -125,10 +148,22 @@ func addDefinitions(m *backupmanifest.Manifest, w *model.World, definition strin
 	if d, ok := w.Definitions.Get(definition); ok {
 		props = render.Props(d.Props)
 	}
-	m.Definition = backupmanifest.Definition{SnapshotProps: nonNil(s.Props), Props: nonNil(props), Volumes: map[string]backupmanifest.VolumeDefinition{}}
-	m.Replica = backupmanifest.Replica{SnapshotProps: map[string]string{}, Props: map[string]string{}, Volumes: map[string]backupmanifest.ReplicaVolume{}}
+	m.Definition = backupmanifest.Definition{
+		SnapshotProps: nonNil(s.Props),
+		Props:         nonNil(props),
+		Volumes:       map[string]backupmanifest.VolumeDefinition{},
+	}
+	m.Replica = backupmanifest.Replica{
+		SnapshotProps: map[string]string{},
+		Props:         map[string]string{},
+		Volumes:       map[string]backupmanifest.ReplicaVolume{},
+	}
 	for _, v := range s.Volumes {
-		vd := backupmanifest.VolumeDefinition{SnapshotProps: map[string]string{}, Props: nonNil(v.Props), SizeKiB: v.SizeKiB}
+		vd := backupmanifest.VolumeDefinition{
+			SnapshotProps: map[string]string{},
+			Props:         nonNil(v.Props),
+			SizeKiB:       v.SizeKiB,
+		}
 		if v.Encrypted {
 			vd.Flags |= backupmanifest.FlagEncrypted
 		}
@@ -136,6 +171,9 @@ func addDefinitions(m *backupmanifest.Manifest, w *model.World, definition strin
 			vd.Flags |= backupmanifest.FlagGross
 		}
 		m.Definition.Volumes[strconv.Itoa(v.Number)] = vd
-		m.Replica.Volumes[strconv.Itoa(v.Number)] = backupmanifest.ReplicaVolume{SnapshotProps: map[string]string{}, Props: map[string]string{}}
+		m.Replica.Volumes[strconv.Itoa(v.Number)] = backupmanifest.ReplicaVolume{
+			SnapshotProps: map[string]string{},
+			Props:         map[string]string{},
+		}
 	}
 }

@@ -23,8 +23,20 @@ func TestMasterKeyForLinstor(t *testing.T) {
 			t.Fatal(err)
 		}
 		tx.PutDefinition(&model.Definition{Name: "db"})
-		tx.PutSnapshot(&model.SnapshotDefinition{Definition: "db", Name: "s", Nodes: []model.SnapshotNode{{Node: "n1", Stack: []v1.LayerType{v1.LayerTypeLuks, v1.LayerTypeStorage}}}})
-		_, m := backup.BuildManifest(tx.World, &model.Transfer{Definition: "db", Snapshot: "s", Node: "n1", Backup: "db_back_20270101_000000"}, link.ShipReport{}, time.Unix(0, 0))
+		tx.PutSnapshot(&model.SnapshotDefinition{
+			Definition: "db",
+			Name:       "s",
+			Nodes: []model.SnapshotNode{{
+				Node:  "n1",
+				Stack: []v1.LayerType{v1.LayerTypeLuks, v1.LayerTypeStorage},
+			}},
+		})
+		_, m := backup.BuildManifest(tx.World, &model.Transfer{
+			Definition: "db",
+			Snapshot:   "s",
+			Node:       "n1",
+			Backup:     "db_back_20270101_000000",
+		}, link.ShipReport{}, time.Unix(0, 0))
 		if m.LUKS == nil || (m.LUKS.Derivation == "") != (forLinstor != "") {
 			t.Fatalf("property %q: LUKS = %+v", forLinstor, m.LUKS)
 		}

@@ -33,12 +33,25 @@ func PeriodicDue(w *model.World, now time.Time) (out []schedule.Run) {
 			continue
 		}
 		minutes, err := strconv.Atoi(inheritedProp(w, d, keyRunEvery))
-		recent := func(t *model.Transfer) bool { return t.Active() || now.Sub(t.Requested).Minutes() < float64(minutes) }
-		if err != nil || minutes <= 0 || slices.ContainsFunc(transfersOf(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
+		recent := func(t *model.Transfer) bool {
+			return t.Active() || now.Sub(t.Requested).Minutes() < float64(minutes)
+		}
+		if err != nil || minutes <= 0 ||
+			slices.ContainsFunc(transfersOf(w, d.Name, model.LocalRemote, model.TransferBackup), recent) {
 			continue
 		}
-		out = append(out, schedule.Run{Definition: d.Name, Remote: model.LocalRemote, Schedule: periodic, Node: inheritedProp(w, d, keySourceNode), Incremental: true,
-			To: model.Destination{Definition: d.Name, Node: inheritedProp(w, d, keyTargetNode), DownloadOnly: true}})
+		out = append(out, schedule.Run{
+			Definition:  d.Name,
+			Remote:      model.LocalRemote,
+			Schedule:    periodic,
+			Node:        inheritedProp(w, d, keySourceNode),
+			Incremental: true,
+			To: model.Destination{
+				Definition:   d.Name,
+				Node:         inheritedProp(w, d, keyTargetNode),
+				DownloadOnly: true,
+			},
+		})
 	}
 	return out
 }
@@ -49,7 +62,8 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 		return apierror.New(code, "Cannot ship a snapshot of resource '%s'.", run.Definition)
 	}
 	if _, ok := tx.Nodes.Get(run.To.Node); !ok {
-		return shipError(v1.FailInvalidSnapshotShippingTarget).Because("node '%s' does not exist", run.To.Node).Fix("Correct property %s.", keyTargetNode)
+		return shipError(v1.FailInvalidSnapshotShippingTarget).Because("node '%s' does not exist", run.To.Node).
+			Fix("Correct property %s.", keyTargetNode)
 	}
 	isTarget := func(node string) bool { return model.Key(node) == model.Key(run.To.Node) }
 	if nodes := slices.DeleteFunc(replica.Unreplicated(tx.World, run.Definition), isTarget); len(nodes) > 1 &&
@@ -58,7 +72,8 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 	}
 	source := periodicSource(tx.World, run)
 	if source == nil {
-		return shipError(v1.FailInvalidSnapshotShippingSource).Because("the source must be an active, UpToDate replica on an online node other than '%s'", run.To.Node).
+		return shipError(v1.FailInvalidSnapshotShippingSource).
+			Because("the source must be an active, UpToDate replica on an online node other than '%s'", run.To.Node).
 			Fix("See 'resource list -r %s', or correct property %s.", run.Definition, keySourceNode)
 	}
 	if target, ok := tx.Resources.Get(run.Definition, run.To.Node); ok && target.Diskless == model.Diskful {
@@ -69,7 +84,10 @@ func shipPeriodic(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 			}
 		}
 	}
-	_, err := enqueue(tx, r, &model.Remote{Name: model.LocalRemote}, &v1.BackupCreate{RscName: run.Definition, NodeName: source.Node}, &model.Transfer{Schedule: periodic, To: &run.To})
+	_, err := enqueue(tx, r, &model.Remote{Name: model.LocalRemote}, &v1.BackupCreate{
+		RscName:  run.Definition,
+		NodeName: source.Node,
+	}, &model.Transfer{Schedule: periodic, To: &run.To})
 	return err
 }
 
@@ -78,7 +96,8 @@ func periodicSource(w *model.World, run schedule.Run) (source *model.Resource) {
 	for r := range w.Resources.Under(run.Definition) {
 		switch {
 		case run.Node != "" && model.Key(r.Node) != model.Key(run.Node), model.Key(r.Node) == model.Key(run.To.Node):
-		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !w.Online(r.Node), r.DRBD != nil && !replica.IsUpToDate(w, r):
+		case r.Diskless != model.Diskful, r.Inactive, r.Deleting != nil, !w.Online(r.Node),
+			r.DRBD != nil && !replica.IsUpToDate(w, r):
 		case source == nil:
 			source = r
 		}

@@ -33,18 +33,34 @@ func Receive(tx *model.Tx, in *v1.BackupReceive) ([]v1.ApiCallRc, error) {
 	hasCredentials := in.Fingerprint != "" && in.Token != ""
 	if in.ID == "" || !hasEndpoint || !hasCredentials {
 		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").
-			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or invalid").Fix("Use 'backup ship' on the sending cluster.")
+			Because("field 'id', 'addresses', 'port', 'fingerprint' or 'token' is missing or invalid").
+			Fix("Use 'backup ship' on the sending cluster.")
 	}
 	if t := findReceived(tx.World, in.ID); t != nil {
-		return []v1.ApiCallRc{apicall.Info(v1.MaskInfo, "The transfer into resource '"+t.Definition+"' already exists.")}, nil
+		return []v1.ApiCallRc{
+			apicall.Info(v1.MaskInfo, "The transfer into resource '"+t.Definition+"' already exists."),
+		}, nil
 	}
-	from := &model.Sender{Cluster: in.ClusterID, Keep: in.Keep, Meta: in.Meta, Addresses: in.Addresses, Port: in.Port, Fingerprint: in.Fingerprint, Token: in.Token}
+	from := &model.Sender{
+		Cluster:     in.ClusterID,
+		Keep:        in.Keep,
+		Meta:        in.Meta,
+		Addresses:   in.Addresses,
+		Port:        in.Port,
+		Fingerprint: in.Fingerprint,
+		Token:       in.Token,
+	}
 	c, err := OfferedCatalog(from)
 	if err != nil {
 		return nil, err
 	}
 	b, want := &c.Backups[0], in.Restore
-	t := &model.Transfer{ID: receivedID(in.ID), Remote: remoteOf(tx.World, in.ClusterID), From: from, Schedule: in.Schedule}
+	t := &model.Transfer{
+		ID:       receivedID(in.ID),
+		Remote:   remoteOf(tx.World, in.ClusterID),
+		From:     from,
+		Schedule: in.Schedule,
+	}
 	if in.Base != "" {
 		if t.BaseSnapshot, err = placeWithBase(tx.World, in.Base, b, &want); err != nil {
 			return nil, err
@@ -69,7 +85,8 @@ const maxClones = 48
 // placeWithBase directs an incremental snapshot to the node and storage pools of its base, and returns the
 // name of the base snapshot.
 func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, want *v1.BackupRestore) (string, error) {
-	errNoBase := apierror.New(v1.FailNotFoundSnapshot, "Cannot receive an incremental snapshot.").Fix("Send a full snapshot with 'backup ship --full'.")
+	errNoBase := apierror.New(v1.FailNotFoundSnapshot, "Cannot receive an incremental snapshot.").
+		Fix("Send a full snapshot with 'backup ship --full'.")
 	last := findReceived(w, senderID)
 	baseReceived := last != nil && !last.Active() && last.Problem == ""
 	if !baseReceived || model.Key(last.Definition) != model.Key(want.TargetRscName) || !want.DownloadOnly {
@@ -94,7 +111,7 @@ func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, wa
 			return "", errNoBase.Because("snapshot '%s' has no volume %d", s.Name, nr)
 		}
 		p, known := w.Pools.Get(n.Node, n.Devices[i].Pool)
-		if !known || capability.Of(p.Kind).Has(capability.HeldBySnapshots) && last.Increments >= maxClones {
+		if !known || (capability.Of(p.Kind).Has(capability.HeldBySnapshots) && last.Increments >= maxClones) {
 			return "", errNoBase.Because("storage pool '%s' must start a new chain of clones", n.Devices[i].Pool)
 		}
 		want.StorPoolMap[storage.Pool.Name] = p.Name
@@ -106,7 +123,8 @@ func placeWithBase(w *model.World, senderID string, b *backupmanifest.Backup, wa
 func OfferedCatalog(from *model.Sender) (*backupmanifest.Catalog, error) {
 	m, err := backupmanifest.Parse(from.Meta)
 	if err != nil {
-		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta': %v", err).Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta': %v", err).
+			Fix("Use 'backup ship' on the sending cluster.").Wrap(err)
 	}
 	objects := map[string]int64{}
 	name := ""
@@ -120,7 +138,8 @@ func OfferedCatalog(from *model.Sender) (*backupmanifest.Catalog, error) {
 	}
 	c := backupmanifest.New(objects, map[string]backupmanifest.Manifest{name: m})
 	if len(c.Backups) != 1 {
-		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").Because("field 'meta' describes no volume").Fix("Use 'backup ship' on the sending cluster.")
+		return nil, apierror.New(v1.FailInvalidRequest, "Cannot fetch the snapshot.").
+			Because("field 'meta' describes no volume").Fix("Use 'backup ship' on the sending cluster.")
 	}
 	return &c, nil
 }
@@ -155,7 +174,8 @@ func nodeWithMostSpace(w *model.World, b *backupmanifest.Backup, renamed map[str
 	case node != "":
 		return node, nil
 	case online == 0:
-		return "", apierror.New(v1.FailNotConnected, "Cannot fetch the snapshot.").Because("no node is online").Fix("See 'node list'.")
+		return "", apierror.New(v1.FailNotConnected, "Cannot fetch the snapshot.").Because("no node is online").
+			Fix("See 'node list'.")
 	}
 	return "", firstErr
 }
@@ -198,9 +218,16 @@ func receiveStatus(w *model.World, r *routes.Request) (any, error) {
 func ReceiveStatus(w *model.World, id string) (v1.BackupReceived, error) {
 	t := findReceived(w, id)
 	if t == nil {
-		return v1.BackupReceived{}, apierror.New(v1.FailNotFoundBackup, "No transfer with that ID exists.").Because("it was never requested, or its record has been removed").Fix("Repeat 'backup ship' on the sending cluster.")
+		return v1.BackupReceived{}, apierror.New(v1.FailNotFoundBackup, "No transfer with that ID exists.").
+			Because("it was never requested, or its record has been removed").
+			Fix("Repeat 'backup ship' on the sending cluster.")
 	}
-	return v1.BackupReceived{ResourceName: t.Definition, NodeName: t.Node, Done: t.Phase == model.TransferDone, Problem: t.Problem}, nil
+	return v1.BackupReceived{
+		ResourceName: t.Definition,
+		NodeName:     t.Node,
+		Done:         t.Phase == model.TransferDone,
+		Problem:      t.Problem,
+	}, nil
 }
 
 // abortReceive aborts a transfer that the other cluster has stopped sending.
@@ -216,5 +243,8 @@ func AbortReceive(tx *model.Tx, id string) []v1.ApiCallRc {
 		return []v1.ApiCallRc{{RetCode: v1.WarnNotFound, Message: "No transfer with that ID is in progress."}}
 	}
 	Fail(tx, t, "the sending cluster aborted it", true)
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "The snapshot of resource '" + t.Definition + "' is no longer being fetched."}}
+	return []v1.ApiCallRc{{
+		RetCode: v1.Deleted,
+		Message: "The snapshot of resource '" + t.Definition + "' is no longer being fetched.",
+	}}
 }

@@ -33,13 +33,18 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	for _, b := range picked {
 		if t := transferUsing(tx.World, r.Catalog, rem.Name, b.ID()); t != nil {
-			return nil, apierror.New(v1.FailInUse, "Cannot delete backup '%s'.", b.ID()).Because("a %s of resource '%s' needs it", routes.TransferKindName(t.Kind), t.Definition).
-				Fix("Repeat the command when that has finished, or abort it with 'backup abort %s %s'.", rem.Name, t.Definition)
+			return nil, apierror.New(v1.FailInUse, "Cannot delete backup '%s'.", b.ID()).
+				Because("a %s of resource '%s' needs it", routes.TransferKindName(t.Kind), t.Definition).
+				Fix("Repeat the command when that has finished, or abort it with 'backup abort %s %s'.",
+					rem.Name, t.Definition)
 		}
 	}
 	if len(picked)+len(others) == 0 {
-		return append(out, v1.ApiCallRc{RetCode: v1.WarnNotFound, Message: "Remote '" + rem.Name + "' has no such backup; nothing was deleted.",
-			ObjRefs: map[string]string{"Remote": rem.Name}}), nil
+		return append(out, v1.ApiCallRc{
+			RetCode: v1.WarnNotFound,
+			Message: "Remote '" + rem.Name + "' has no such backup; nothing was deleted.",
+			ObjRefs: map[string]string{"Remote": rem.Name},
+		}), nil
 	}
 	names := append([]string{}, others...)
 	for _, b := range picked {
@@ -47,14 +52,16 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	text := "[" + strings.Join(names, ", ") + "]"
 	if r.Bool("dryrun", false) {
-		return append(out, apicall.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
+		return append(out,
+			apicall.Info(v1.MaskInfo, "These backups would be deleted: "+text+"; nothing was changed.")), nil
 	}
 	t := startDelete(tx, rem.Name, picked, others, r.Bool("keep_snaps", false))
 	id, definition := t.ID, t.Definition
 	r.When = func(w *model.World) bool { t, ok := w.Transfers.Get(definition, id); return !ok || !t.Active() }
 	r.Finish = func(tx *model.Tx) ([]v1.ApiCallRc, error) {
 		if t, ok := tx.Transfers.Get(definition, id); ok && t.Problem != "" {
-			return nil, apierror.New(v1.FailUnknownError, "Not all backups were deleted.").Because("%s", t.Problem).Fix("Fix the cause and repeat the command.").Ref("Remote", t.Remote)
+			return nil, apierror.New(v1.FailUnknownError, "Not all backups were deleted.").Because("%s", t.Problem).
+				Fix("Fix the cause and repeat the command.").Ref("Remote", t.Remote)
 		}
 		return nil, nil
 	}
@@ -62,8 +69,18 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 }
 
 // startDelete adds a transfer that deletes backups and other objects by key.
-func startDelete(tx *model.Tx, rem string, picked []*backupmanifest.Backup, others []string, keepSnapshots bool) *model.Transfer {
-	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferDelete, Remote: rem, Phase: model.TransferRunning, Requested: tx.Now, Started: &tx.Now, Objects: others}
+func startDelete(
+	tx *model.Tx, rem string, picked []*backupmanifest.Backup, others []string, keepSnapshots bool,
+) *model.Transfer {
+	t := &model.Transfer{
+		ID:        tx.NewUUID(),
+		Kind:      model.TransferDelete,
+		Remote:    rem,
+		Phase:     model.TransferRunning,
+		Requested: tx.Now,
+		Started:   &tx.Now,
+		Objects:   others,
+	}
 	for _, b := range slices.Backward(picked) { // delete incrementals before their bases
 		t.Definition = b.Resource
 		t.Objects = append(append(t.Objects, b.Name.ManifestKey()), b.OwnObjects()...)
@@ -113,18 +130,22 @@ func parseTime(s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
-	for _, layout := range []string{"20060102_150405", "20060102", time.RFC3339, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02"} {
+	for _, layout := range []string{"20060102_150405", "20060102", time.RFC3339, "2006-01-02T15:04:05",
+		"2006-01-02 15:04:05", "2006-01-02"} {
 		if at, err := time.Parse(layout, s); err == nil {
 			return at, nil
 		}
 	}
-	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is not a valid time.", s).Because("cannot parse query parameter 'timestamp'").Fix("Use the format 20261224_180000, in UTC.")
+	return time.Time{}, apierror.New(v1.FailInvalidTimeParam, "'%s' is not a valid time.", s).
+		Because("cannot parse query parameter 'timestamp'").Fix("Use the format 20261224_180000, in UTC.")
 }
 
 // resolveDependents ensures that no remaining backup is an incremental of a deleted backup. With cascading,
 // the incrementals are deleted as well; otherwise their base is kept, which is an error if the request named
 // it explicitly.
-func resolveDependents(r *routes.Request, picked []*backupmanifest.Backup) ([]*backupmanifest.Backup, []v1.ApiCallRc, error) {
+func resolveDependents(
+	r *routes.Request, picked []*backupmanifest.Backup,
+) ([]*backupmanifest.Backup, []v1.ApiCallRc, error) {
 	if r.Bool("cascading", false) {
 		for i := 0; i < len(picked); i++ {
 			for _, b := range r.Catalog.Incrementals(picked[i]) {
@@ -133,7 +154,9 @@ func resolveDependents(r *routes.Request, picked []*backupmanifest.Backup) ([]*b
 				}
 			}
 		}
-		slices.SortStableFunc(picked, func(a, b *backupmanifest.Backup) int { return cmp.Compare(a.Manifest.Started, b.Manifest.Started) })
+		slices.SortStableFunc(picked, func(a, b *backupmanifest.Backup) int {
+			return cmp.Compare(a.Manifest.Started, b.Manifest.Started)
+		})
 		return picked, nil, nil
 	}
 	var out []v1.ApiCallRc
@@ -142,11 +165,18 @@ func resolveDependents(r *routes.Request, picked []*backupmanifest.Backup) ([]*b
 		if dependent == nil {
 			continue
 		}
-		message, cause := fmt.Sprintf("Cannot delete backup '%s'.", picked[i].ID()), "backup '"+dependent.ID()+"' is an incremental of it"
+		message, cause := fmt.Sprintf("Cannot delete backup '%s'.",
+			picked[i].ID()), "backup '"+dependent.ID()+"' is an incremental of it"
 		if r.Query.Get("id")+r.Query.Get("s3key") != "" {
-			return nil, nil, apierror.New(v1.FailDependendBackup, "%s", message).Because("%s", cause).Fix("Delete the incremental backup first, or delete both with --cascade.")
+			return nil, nil, apierror.New(v1.FailDependendBackup, "%s", message).Because("%s", cause).
+				Fix("Delete the incremental backup first, or delete both with --cascade.")
 		}
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: message, Cause: cause, Correction: "Delete both with --cascade."})
+		out = append(out, v1.ApiCallRc{
+			RetCode:    v1.MaskWarn,
+			Message:    message,
+			Cause:      cause,
+			Correction: "Delete both with --cascade.",
+		})
 		picked = slices.Delete(picked, i, i+1)
 	}
 	return picked, out, nil

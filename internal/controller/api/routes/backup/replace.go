@@ -34,13 +34,16 @@ func checkReplaceable(tx *model.Tx, d *model.Definition, s *model.SnapshotDefini
 	if !hasReplicas(tx.World, d.Name) {
 		return restoring.CheckVolumes(s, d)
 	}
-	rejection := apierror.New(v1.FailExistsResource, "Cannot replace the data of resource '%s'.", d.Name).Ref("RscDfn", d.Name)
+	rejection := apierror.New(v1.FailExistsResource, "Cannot replace the data of resource '%s'.",
+		d.Name).Ref("RscDfn", d.Name)
 	if allowed, _ := tx.Prop(d, keyAllowForce); !strings.EqualFold(allowed, "true") {
-		return rejection.Because("property %s is not true", keyAllowForce).Fix("Use 'resource-definition set-property %s %s true'.", d.Name, keyAllowForce)
+		return rejection.Because("property %s is not true", keyAllowForce).
+			Fix("Use 'resource-definition set-property %s %s true'.", d.Name, keyAllowForce)
 	}
 	n := s.Nodes[0]
 	if r, ok := tx.Resources.Get(d.Name, n.Node); ok && r.Diskless == model.Diskful && !slices.Equal(r.Stack, n.Stack) {
-		return rejection.Because("it has the layers %v, but the backup has %v", r.Stack, n.Stack).Fix("Restore the backup into a new resource.")
+		return rejection.Because("it has the layers %v, but the backup has %v", r.Stack, n.Stack).
+			Fix("Restore the backup into a new resource.")
 	}
 	n.Created, n.Incoming = &tx.Now, false
 	arrived := *s

@@ -42,16 +42,23 @@ func restore(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if in.LastBackup == "" && slices.ContainsFunc(r.Catalog.ForResource(b.Resource, ""), func(o *backupmanifest.Backup) bool { return o.Manifest.Cluster != b.Manifest.Cluster }) {
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The newest backup is from cluster '" + b.Manifest.Cluster + "'.",
-			Cause: "Several clusters back up a resource named '" + b.Resource + "' to this bucket.", Correction: "To restore a backup from a different cluster, select it with --id."})
+	if in.LastBackup == "" && slices.ContainsFunc(r.Catalog.ForResource(b.Resource, ""),
+		func(o *backupmanifest.Backup) bool { return o.Manifest.Cluster != b.Manifest.Cluster }) {
+		out = append(out, v1.ApiCallRc{
+			RetCode:    v1.MaskWarn,
+			Message:    "The newest backup is from cluster '" + b.Manifest.Cluster + "'.",
+			Cause:      "Several clusters back up a resource named '" + b.Resource + "' to this bucket.",
+			Correction: "To restore a backup from a different cluster, select it with --id.",
+		})
 	}
 	return out, nil
 }
 
 // startDownload creates a resource definition with an incoming snapshot for a backup and makes a node
 // download it. The transfer t specifies the source.
-func startDownload(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *model.Transfer) ([]v1.ApiCallRc, error) {
+func startDownload(
+	tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup, t *model.Transfer,
+) ([]v1.ApiCallRc, error) {
 	node, err := onlineNode(tx.World, in.NodeName)
 	if err != nil {
 		return nil, err
@@ -65,7 +72,8 @@ func startDownload(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup,
 		s.Taken = new(time.UnixMilli(at).UTC())
 	}
 	if source, ok := tx.Snapshots.Get(d.Name, s.Name); ok && t.From != nil && source.UUID == b.Manifest.SnapshotUUID {
-		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped") // shipped to another node of the same resource
+		// shipped to another node of the same resource
+		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name+"-shipped")
 	}
 	if t.Replace = in.ForceRestore && !in.DownloadOnly && len(d.Volumes) > 0; t.Replace {
 		s.Name = snapshotting.FreeName(tx.World, d.Name, s.Name) // the backup's source snapshot may still exist
@@ -84,22 +92,36 @@ func startDownload(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup,
 	}
 	warnGroup(tx, d, s.Nodes[0], in.DstRscGrp)
 	snapshotting.AddIncoming(tx, s)
-	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = model.TransferRestore, d.Name, s.Name, s.UUID, true
-	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Requested, t.Started = b.ID(), node.Name, in.DownloadOnly, model.TransferRunning, tx.Now, &tx.Now
+	t.Kind, t.Definition, t.Snapshot, t.SnapshotUUID, t.OwnsSnapshot = model.TransferRestore, d.Name, s.Name,
+		s.UUID, true
+	t.Backup, t.Node, t.DownloadOnly, t.Phase, t.Requested, t.Started = b.ID(), node.Name, in.DownloadOnly,
+		model.TransferRunning, tx.Now, &tx.Now
 	if created {
 		t.CreatedDefinition = d.UUID
 	}
 	tx.PutTransfer(t)
-	out := []v1.ApiCallRc{{RetCode: v1.Created, Message: fmt.Sprintf("Restore of backup '%s' into resource '%s' on node '%s' started.", b.ID(), d.Name, node.Name),
-		Details: "See 'resource list -r " + d.Name + "'; 'backup list " + t.Remote + "' shows the progress and any error.",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": t.Remote, "Node": node.Name}}}
+	out := []v1.ApiCallRc{{
+		RetCode: v1.Created,
+		Message: fmt.Sprintf("Restore of backup '%s' into resource '%s' on node '%s' started.",
+			b.ID(), d.Name, node.Name),
+		Details: "See 'resource list -r " + d.Name + "'; 'backup list " + t.Remote +
+			"' shows the progress and any error.",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name, "Remote": t.Remote, "Node": node.Name},
+	}}
 	if t.Replace {
-		out = append(out, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "The data of resource '" + d.Name + "' will be replaced once the backup has been downloaded, unless the resource is in use at that time.",
-			Correction: "Until then, 'backup abort " + t.Remote + " " + d.Name + "' leaves it unchanged."})
+		out = append(out, v1.ApiCallRc{
+			RetCode: v1.MaskWarn,
+			Message: "The data of resource '" + d.Name + "' will be replaced once the backup has been downloaded, " +
+				"unless the resource is in use at that time.",
+			Correction: "Until then, 'backup abort " + t.Remote + " " + d.Name + "' leaves it unchanged.",
+		})
 	}
 	if in.DownloadOnly {
-		out = append(out, v1.ApiCallRc{RetCode: v1.WarnBackupDownloadOnlyOnly, Message: "Only the snapshot is downloaded; no resource is created from it.",
-			Correction: "Use 'snapshot resource restore' after the download has finished."})
+		out = append(out, v1.ApiCallRc{
+			RetCode:    v1.WarnBackupDownloadOnlyOnly,
+			Message:    "Only the snapshot is downloaded; no resource is created from it.",
+			Correction: "Use 'snapshot resource restore' after the download has finished.",
+		})
 	}
 	return out, nil
 }
@@ -110,7 +132,8 @@ func warnGroup(tx *model.Tx, d *model.Definition, n model.SnapshotNode, group st
 		return
 	}
 	if model.Key(group) != model.Key(d.Group) {
-		tx.Note(routes.NoEffect("dst_rsc_grp", "resource '"+d.Name+"' already exists and remains in resource group '"+d.Group+"'",
+		tx.Note(routes.NoEffect("dst_rsc_grp", "resource '"+d.Name+"' already exists and remains in resource group '"+
+			d.Group+"'",
 			"Move it with 'resource-definition modify "+d.Name+" --resource-group "+group+"'."))
 		return
 	}
@@ -125,7 +148,8 @@ func onlineNode(w *model.World, n string) (*model.Node, error) {
 		return nil, apicall.NotFound(v1.FailNotFoundNode, describe.NodeName(n), "Node", n)
 	}
 	if !w.Online(node.Name) {
-		return nil, apierror.New(v1.FailNotConnected, "Cannot restore on node '%s'.", node.Name).Because("it is not online: %s", describe.OfflineReason(w, node.Name)).
+		return nil, apierror.New(v1.FailNotConnected, "Cannot restore on node '%s'.", node.Name).
+			Because("it is not online: %s", describe.OfflineReason(w, node.Name)).
 			Fix("Bring its satellite online, or choose another node.").Ref("Node", node.Name)
 	}
 	return node, nil
@@ -133,13 +157,16 @@ func onlineNode(w *model.World, n string) (*model.Node, error) {
 
 // targetDefinition returns the resource definition into which a backup is restored: a new or empty
 // definition, a definition that only receives the snapshot, or a definition whose data will be replaced.
-func targetDefinition(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup) (d *model.Definition, created bool, err error) {
+func targetDefinition(
+	tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Backup,
+) (d *model.Definition, created bool, err error) {
 	if old, ok := tx.Definitions.Get(in.TargetRscName); ok && old.Deleting == nil {
 		empty := len(old.Volumes) == 0 && !hasReplicas(tx.World, old.Name)
 		if in.DownloadOnly || in.ForceRestore || empty {
 			return old, false, nil
 		}
-		return nil, false, apierror.New(v1.FailExistsResourceDefinition, "Resource definition '%s' already exists.", old.Name).
+		return nil, false, apierror.New(v1.FailExistsResourceDefinition, "Resource definition '%s' already exists.",
+			old.Name).
 			Because("a backup is restored into a new resource so that nothing is overwritten").
 			Fix("Use another name, or replace its data with --force-restore.").Ref("RscDfn", old.Name)
 	}
@@ -147,13 +174,20 @@ func targetDefinition(tx *model.Tx, in *v1.BackupRestore, b *backupmanifest.Back
 	if len(props) == 0 {
 		props = b.Manifest.Definition.LegacyProps
 	}
-	spec := definition.Spec{Name: in.TargetRscName, Group: in.DstRscGrp, Props: restorableProps(prop.ResourceDefinition, props), Stack: b.Manifest.Stack()}
+	spec := definition.Spec{
+		Name:  in.TargetRscName,
+		Group: in.DstRscGrp,
+		Props: restorableProps(prop.ResourceDefinition, props),
+		Stack: b.Manifest.Stack(),
+	}
 	d, _, err = definition.Create(tx, spec)
 	return d, true, err
 }
 
 // populateSnapshot adds the volumes of a backup to a snapshot and assigns them to storage pools on a node.
-func populateSnapshot(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backup, node *model.Node, in *v1.BackupRestore) error {
+func populateSnapshot(
+	tx *model.Tx, s *model.SnapshotDefinition, b *backupmanifest.Backup, node *model.Node, in *v1.BackupRestore,
+) error {
 	if err := validateManifest(b); err != nil {
 		return err
 	}
@@ -178,8 +212,14 @@ func populateSnapshot(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanife
 		if len(props) == 0 {
 			props = vd.LegacyProps
 		}
-		s.Volumes = append(s.Volumes, model.SnapshotVolume{Number: nr, UUID: tx.NewUUID(), SizeKiB: vd.SizeKiB, Gross: vd.Flags&backupmanifest.FlagGross != 0,
-			Encrypted: vd.Flags&backupmanifest.FlagEncrypted != 0, Props: restorableProps(prop.VolumeDefinition, props)})
+		s.Volumes = append(s.Volumes, model.SnapshotVolume{
+			Number:    nr,
+			UUID:      tx.NewUUID(),
+			SizeKiB:   vd.SizeKiB,
+			Gross:     vd.Flags&backupmanifest.FlagGross != 0,
+			Encrypted: vd.Flags&backupmanifest.FlagEncrypted != 0,
+			Props:     restorableProps(prop.VolumeDefinition, props),
+		})
 		dev := model.SnapshotDevice{Number: nr, UUID: tx.NewUUID(), Pool: pool.Name}
 		if b.Manifest.Holdfast != nil {
 			dev.Source = b.Manifest.Holdfast.Sources[volumeKey(nr)]
@@ -197,8 +237,11 @@ func populateSnapshot(tx *model.Tx, s *model.SnapshotDefinition, b *backupmanife
 func checkSpace(w *model.World, node string, need map[string]int64) error {
 	for _, pool := range slices.Sorted(maps.Keys(need)) {
 		if st, ok := w.PoolStatus.Get(node, pool); ok && st.FreeKiB < need[pool] {
-			return apierror.New(v1.FailNotEnoughFreeSpace, "Storage pool '%s' on node '%s' is too small for the backup.", pool, node).
-				Because("%d KiB are free, but %d KiB are needed", st.FreeKiB, need[pool]).Fix("Choose another pool with --storpool-rename, or another node.").Ref("Node", node).Ref("StorPoolDfn", pool)
+			return apierror.New(v1.FailNotEnoughFreeSpace,
+				"Storage pool '%s' on node '%s' is too small for the backup.", pool, node).
+				Because("%d KiB are free, but %d KiB are needed", st.FreeKiB, need[pool]).
+				Fix("Choose another pool with --storpool-rename, or another node.").Ref("Node", node).
+				Ref("StorPoolDfn", pool)
 		}
 	}
 	return nil
@@ -253,6 +296,9 @@ func targetPool(w *model.World, node, origin string, renamed map[string]string) 
 	if ok {
 		reason = "its kind is " + string(p.Kind)
 	}
-	return nil, apierror.New(v1.FailNotFoundStoragePool, "The backup cannot be restored into storage pool '%s' on node '%s'.", name, node).Because("%s", reason).
-		Fix("Choose a pool of kind %s with --storpool-rename %s=POOL; see 'storage-pool list -n %s'.", capability.Names(capability.Shippable|capability.Thin), origin, node).Ref("Node", node).Ref("StorPoolDfn", name)
+	return nil, apierror.New(v1.FailNotFoundStoragePool,
+		"The backup cannot be restored into storage pool '%s' on node '%s'.", name, node).Because("%s", reason).
+		Fix("Choose a pool of kind %s with --storpool-rename %s=POOL; see 'storage-pool list -n %s'.",
+			capability.Names(capability.Shippable|capability.Thin), origin, node).Ref("Node", node).
+		Ref("StorPoolDfn", name)
 }

@@ -28,7 +28,8 @@ func StartScheduled(tx *model.Tx, run schedule.Run, r *routes.Request) error {
 		return shipPeriodic(tx, run, r)
 	}
 	in := &v1.BackupCreate{RscName: run.Definition, NodeName: run.Node, Incremental: &run.Incremental}
-	if d, ok := tx.Definitions.Get(run.Definition); ok && run.Node != "" && checkShippable(tx.World, d, run.Node) != nil {
+	if d, ok := tx.Definitions.Get(run.Definition); ok && run.Node != "" &&
+		checkShippable(tx.World, d, run.Node) != nil {
 		in.NodeName = "" // the node is only a preference
 	}
 	schedule.RecordStart(tx, run)
@@ -54,8 +55,18 @@ func RecordMissed(tx *model.Tx, run schedule.Run, reason string) {
 	if run.Schedule != periodic {
 		schedule.RecordStart(tx, run)
 	}
-	markDone(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferBackup, Remote: run.Remote, Definition: run.Definition, Schedule: run.Schedule, Retries: run.Retries,
-		Incremental: run.Incremental, Backup: backupmanifest.Name{Resource: run.Definition, Time: backupmanifest.SnapshotName(tx.Now)}.ID(), Requested: tx.Now, Problem: reason})
+	markDone(tx, &model.Transfer{
+		ID:          tx.NewUUID(),
+		Kind:        model.TransferBackup,
+		Remote:      run.Remote,
+		Definition:  run.Definition,
+		Schedule:    run.Schedule,
+		Retries:     run.Retries,
+		Incremental: run.Incremental,
+		Backup:      backupmanifest.Name{Resource: run.Definition, Time: backupmanifest.SnapshotName(tx.Now)}.ID(),
+		Requested:   tx.Now,
+		Problem:     reason,
+	})
 }
 
 // ApplyRetention deletes the backups and snapshots that exceed the retention of a schedule after a new
@@ -91,7 +102,8 @@ func deleteSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 // those that a remaining backup depends on.
 func expiredBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog, keep int) []*backupmanifest.Backup {
 	scheduled := slices.DeleteFunc(c.ForResource(t.Definition, ""), func(b *backupmanifest.Backup) bool {
-		return b.Manifest.Holdfast == nil || b.Manifest.Holdfast.Schedule != t.Schedule || b.Manifest.Cluster != w.Props()["Cluster/LocalID"]
+		return b.Manifest.Holdfast == nil || b.Manifest.Holdfast.Schedule != t.Schedule ||
+			b.Manifest.Cluster != w.Props()["Cluster/LocalID"]
 	})
 	full := 0
 	for i, b := range slices.Backward(scheduled) {
@@ -110,7 +122,9 @@ func expiredBackups(w *model.World, t *model.Transfer, c *backupmanifest.Catalog
 	scheduled = slices.DeleteFunc(scheduled, func(b *backupmanifest.Backup) bool {
 		return b.ID() == t.Backup || transferUsing(w, c, t.Remote, b.ID()) != nil
 	})
-	return slices.DeleteFunc(slices.Clone(scheduled), func(b *backupmanifest.Backup) bool { return c.SurvivingDependent(b, scheduled) != nil })
+	return slices.DeleteFunc(slices.Clone(scheduled), func(b *backupmanifest.Backup) bool {
+		return c.SurvivingDependent(b, scheduled) != nil
+	})
 }
 
 // sourceProps and targetProps are the prefixes of the snapshot properties for outgoing and incoming
@@ -128,7 +142,9 @@ func expiredSnapshots(w *model.World, t *model.Transfer, prefix string, keep int
 			scheduled = append(scheduled, s)
 		}
 	}
-	slices.SortFunc(scheduled, func(a, b *model.SnapshotDefinition) int { return cmp.Compare(sequence(a), sequence(b)) })
+	slices.SortFunc(scheduled, func(a, b *model.SnapshotDefinition) int {
+		return cmp.Compare(sequence(a), sequence(b))
+	})
 	full := 0
 	for i, s := range slices.Backward(scheduled) {
 		if s.Props[prefix+keyBase] != "" && t.Schedule != periodic {

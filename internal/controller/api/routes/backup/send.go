@@ -34,16 +34,46 @@ func send(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	// If the other cluster creates a resource from the snapshot, it does not keep the snapshot as a base for
 	// incrementals.
 	incremental := in.DownloadOnly && (in.AllowIncremental == nil || *in.AllowIncremental)
-	to := &model.Destination{Definition: cmp.Or(in.DstRscName, in.SrcRscName), Node: in.DstNodeName, Pool: in.DstStorPool, Group: in.DstRscGrp,
-		Pools: in.StorPoolRename, DownloadOnly: in.DownloadOnly, Force: in.ForceRestore}
-	return enqueue(tx, r, rem, &v1.BackupCreate{RscName: in.SrcRscName, NodeName: in.SrcNodeName, SnapName: in.SrcSnapName, Incremental: &incremental}, &model.Transfer{To: to})
+	to := &model.Destination{
+		Definition:   cmp.Or(in.DstRscName, in.SrcRscName),
+		Node:         in.DstNodeName,
+		Pool:         in.DstStorPool,
+		Group:        in.DstRscGrp,
+		Pools:        in.StorPoolRename,
+		DownloadOnly: in.DownloadOnly,
+		Force:        in.ForceRestore,
+	}
+	return enqueue(tx, r, rem, &v1.BackupCreate{
+		RscName:     in.SrcRscName,
+		NodeName:    in.SrcNodeName,
+		SnapName:    in.SrcSnapName,
+		Incremental: &incremental,
+	}, &model.Transfer{To: to})
 }
 
 // ReceiveRequest returns the request that asks another cluster to fetch the snapshot that the node of a
 // transfer offers.
-func ReceiveRequest(w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time, random masterkey.Random) (v1.BackupReceive, error) {
-	out := v1.BackupReceive{ID: t.ID, Base: t.Base, Schedule: t.Schedule, ClusterID: w.Props()["Cluster/LocalID"], Addresses: rep.Offer.Addresses, Port: rep.Offer.Port, Fingerprint: rep.Offer.Fingerprint, Token: rep.Offer.Token,
-		Restore: v1.BackupRestore{TargetRscName: t.To.Definition, NodeName: t.To.Node, StorPoolMap: poolMap(t.To.Pools, t.To.Pool), DownloadOnly: t.To.DownloadOnly, ForceRestore: t.To.Force, DstRscGrp: t.To.Group}}
+func ReceiveRequest(
+	w *model.World, t *model.Transfer, rep link.ShipReport, now time.Time, random masterkey.Random,
+) (v1.BackupReceive, error) {
+	out := v1.BackupReceive{
+		ID:          t.ID,
+		Base:        t.Base,
+		Schedule:    t.Schedule,
+		ClusterID:   w.Props()["Cluster/LocalID"],
+		Addresses:   rep.Offer.Addresses,
+		Port:        rep.Offer.Port,
+		Fingerprint: rep.Offer.Fingerprint,
+		Token:       rep.Offer.Token,
+		Restore: v1.BackupRestore{
+			TargetRscName: t.To.Definition,
+			NodeName:      t.To.Node,
+			StorPoolMap:   poolMap(t.To.Pools, t.To.Pool),
+			DownloadOnly:  t.To.DownloadOnly,
+			ForceRestore:  t.To.Force,
+			DstRscGrp:     t.To.Group,
+		},
+	}
 	if n, ok := w.Nodes.Get(t.Node); ok && len(out.Addresses) == 0 {
 		out.Addresses = addressesOf(n)
 	}
@@ -88,7 +118,9 @@ func reseal(w *model.World, m *backupmanifest.Manifest, random masterkey.Random)
 	}
 	clusterKey, unlocked := w.MasterKey()
 	if !unlocked {
-		return "", apierror.New(v1.FailNotFoundCryptKey, "The volumes are encrypted, and the master passphrase has not been entered.").Fix("Enter it with 'encryption enter-passphrase'.")
+		return "", apierror.New(v1.FailNotFoundCryptKey,
+			"The volumes are encrypted, and the master passphrase has not been entered.").
+			Fix("Enter it with 'encryption enter-passphrase'.")
 	}
 	passphrase := fmt.Sprintf("%x", random(32))
 	transferKey, record, err := masterkey.New(passphrase, random)

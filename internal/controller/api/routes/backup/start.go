@@ -139,7 +139,9 @@ func setBase(w *model.World, t *model.Transfer) {
 	}
 	n, onNode := old.On(t.Node)
 	current, _ := s.On(t.Node)
-	sameVolumes := slices.EqualFunc(old.Volumes, s.Volumes, func(a, b model.SnapshotVolume) bool { return a.Number == b.Number && a.SizeKiB == b.SizeKiB }) &&
+	sameVolumes := slices.EqualFunc(old.Volumes, s.Volumes, func(a, b model.SnapshotVolume) bool {
+		return a.Number == b.Number && a.SizeKiB == b.SizeKiB
+	}) &&
 		slices.EqualFunc(n.Devices, current.Devices, func(a, b model.SnapshotDevice) bool {
 			return a.Number == b.Number && a.Source == b.Source && a.Pool == b.Pool
 		})
@@ -153,7 +155,8 @@ func setBase(w *model.World, t *model.Transfer) {
 // hasFailedVerification reports whether a verification or restore test has failed since a backup started, in
 // which case its chain may be damaged.
 func hasFailedVerification(w *model.World, last *model.Transfer) bool {
-	checks := slices.Concat(transfersOf(w, last.Definition, last.Remote, model.TransferVerify), transfersOf(w, last.Definition, last.Remote, model.TransferRestoreTest))
+	checks := slices.Concat(transfersOf(w, last.Definition, last.Remote, model.TransferVerify),
+		transfersOf(w, last.Definition, last.Remote, model.TransferRestoreTest))
 	return slices.ContainsFunc(checks, func(t *model.Transfer) bool {
 		failed := t.Problem != "" && !t.Aborted
 		return failed && (t.Ended == nil || !t.Ended.Before(*cmp.Or(last.Started, &last.Requested)))

@@ -37,7 +37,15 @@ func TestSourceNodeSelection(t *testing.T) {
 			}
 			tx.PutSnapshot(snap)
 			tx.SetResourceStatus(&model.ResourceStatus{Definition: "db", Node: "n2", InUse: c.inUse})
-			tx.PutTransfer(&model.Transfer{ID: "t", Definition: "db", Snapshot: "s", SnapshotUUID: "u", Kind: model.TransferBackup, Phase: model.TransferQueued, PreferredNode: c.requested})
+			tx.PutTransfer(&model.Transfer{
+				ID:            "t",
+				Definition:    "db",
+				Snapshot:      "s",
+				SnapshotUUID:  "u",
+				Kind:          model.TransferBackup,
+				Phase:         model.TransferQueued,
+				PreferredNode: c.requested,
+			})
 			backup.StartQueued(tx)
 			if got, _ := tx.Transfers.Get("db", "t"); got.Node != c.want {
 				t.Errorf("node = %q, want %q", got.Node, c.want)

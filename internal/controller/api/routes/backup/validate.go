@@ -31,7 +31,8 @@ func validateManifest(b *backupmanifest.Backup) error {
 	if err == nil {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' cannot be restored.", b.ID()).Because("its manifest is not valid: %v", err).Fix("Choose a different backup.")
+	return apierror.New(v1.FailInvalidBackupConfig, "Backup '%s' cannot be restored.", b.ID()).
+		Because("its manifest is not valid: %v", err).Fix("Choose a different backup.")
 }
 
 func validateLayers(m *backupmanifest.Manifest) error {
@@ -80,7 +81,8 @@ func restorableProps(class prop.Class, props map[string]string) map[string]strin
 	maps.DeleteFunc(out, func(key, value string) bool {
 		namespace, _, _ := strings.Cut(key, "/")
 		_, _, err := apicall.ModifyProps(class, nil, map[string]string{key: value}, nil, nil)
-		return err != nil || slices.Contains([]string{"Schedule", "BackupShipping", "SnapshotShipping", "files"}, namespace)
+		return err != nil ||
+			slices.Contains([]string{"Schedule", "BackupShipping", "SnapshotShipping", "files"}, namespace)
 	})
 	return out
 }

@@ -35,18 +35,35 @@ func verify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if in.Restore {
 		action = "restored as a test"
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Created, Message: "Backup '" + b.ID() + "' is being " + action + " by node '" + t.Node + "'.",
-		Details: "See 'backup list " + rem.Name + "' for the result.", ObjRefs: map[string]string{"Remote": rem.Name, "RscDfn": b.Resource, "Node": t.Node}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Created,
+		Message: "Backup '" + b.ID() + "' is being " + action + " by node '" + t.Node + "'.",
+		Details: "See 'backup list " + rem.Name + "' for the result.",
+		ObjRefs: map[string]string{"Remote": rem.Name, "RscDfn": b.Resource, "Node": t.Node},
+	}}, nil
 }
 
 // startVerification adds a transfer that verifies a backup or tests restoring it.
-func startVerification(tx *model.Tx, rem string, b *backupmanifest.Backup, in *v1.BackupVerify) (*model.Transfer, error) {
-	t := &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferVerify, Remote: rem, Definition: b.Resource, Backup: b.ID(), Phase: model.TransferRunning, Requested: tx.Now, Started: &tx.Now}
+func startVerification(
+	tx *model.Tx, rem string, b *backupmanifest.Backup, in *v1.BackupVerify,
+) (*model.Transfer, error) {
+	t := &model.Transfer{
+		ID:         tx.NewUUID(),
+		Kind:       model.TransferVerify,
+		Remote:     rem,
+		Definition: b.Resource,
+		Backup:     b.ID(),
+		Phase:      model.TransferRunning,
+		Requested:  tx.Now,
+		Started:    &tx.Now,
+	}
 	if in.Restore {
 		t.Kind = model.TransferRestoreTest
 		if _, ok := tx.Definitions.Get(b.Resource); !ok {
-			return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Cannot run a restore test of backup '%s'.", b.ID()).
-				Because("resource definition '%s' does not exist in this cluster", b.Resource).Fix("Restore it with 'backup restore', or omit --restore.")
+			return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Cannot run a restore test of backup '%s'.",
+				b.ID()).
+				Because("resource definition '%s' does not exist in this cluster", b.Resource).
+				Fix("Restore it with 'backup restore', or omit --restore.")
 		}
 	}
 	var firstErr error
@@ -68,7 +85,8 @@ func startVerification(tx *model.Tx, rem string, b *backupmanifest.Backup, in *v
 		_, firstErr = onlineNode(tx.World, in.NodeName)
 	}
 	if firstErr == nil {
-		firstErr = apierror.New(v1.FailNotConnected, "No node can read the backup.").Because("no node is online").Fix("See 'node list'.")
+		firstErr = apierror.New(v1.FailNotConnected, "No node can read the backup.").Because("no node is online").
+			Fix("See 'node list'.")
 	}
 	return nil, firstErr
 }
@@ -83,14 +101,20 @@ func nodesByLoad(w *model.World, requested string) []*model.Node {
 			out = append(out, n)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b *model.Node) int { return runningOnNode(w, a.Name) - runningOnNode(w, b.Name) })
+	slices.SortStableFunc(out, func(a, b *model.Node) int {
+		return runningOnNode(w, a.Name) - runningOnNode(w, b.Name)
+	})
 	return out
 }
 
 // addScratchSnapshot creates the temporary snapshot into which a restore test downloads. It is deleted when
 // the test ends.
 func addScratchSnapshot(tx *model.Tx, t *model.Transfer, b *backupmanifest.Backup, n *model.Node) error {
-	s := &model.SnapshotDefinition{Definition: b.Resource, Name: snapshotting.FreeName(tx.World, b.Resource, "verify-"+snapshotting.Timestamp(tx.Now)), UUID: tx.NewUUID()}
+	s := &model.SnapshotDefinition{
+		Definition: b.Resource,
+		Name:       snapshotting.FreeName(tx.World, b.Resource, "verify-"+snapshotting.Timestamp(tx.Now)),
+		UUID:       tx.NewUUID(),
+	}
 	if err := populateSnapshot(tx, s, b, n, &v1.BackupRestore{}); err != nil {
 		return err
 	}
@@ -113,7 +137,8 @@ func StartRestoreTest(tx *model.Tx, run schedule.Run, c *backupmanifest.Catalog)
 		return err
 	}
 	if last := LastSuccessful(tx.World, run.Definition, run.Remote); last != nil && last.Ended.Before(c.Listed) {
-		return apierror.New(v1.FailNotFoundBackup, "Backup '%s' has disappeared from remote '%s'.", last.Backup, run.Remote).Fix("Check the bucket's lifecycle rules, and create a new backup.")
+		return apierror.New(v1.FailNotFoundBackup, "Backup '%s' has disappeared from remote '%s'.",
+			last.Backup, run.Remote).Fix("Check the bucket's lifecycle rules, and create a new backup.")
 	}
 	return nil
 }
@@ -125,13 +150,22 @@ func RecordMissedRestoreTest(tx *model.Tx, run schedule.Run, reason string) {
 		return
 	}
 	schedule.RecordRestoreTest(tx, run)
-	markDone(tx, &model.Transfer{ID: tx.NewUUID(), Kind: model.TransferRestoreTest, Remote: run.Remote, Definition: run.Definition, Requested: tx.Now, Problem: reason})
+	markDone(tx, &model.Transfer{
+		ID:         tx.NewUUID(),
+		Kind:       model.TransferRestoreTest,
+		Remote:     run.Remote,
+		Definition: run.Definition,
+		Requested:  tx.Now,
+		Problem:    reason,
+	})
 }
 
 // RestoreTestMustWait reports whether too many restore tests are running. Each uses scratch space and
 // bandwidth.
 func RestoreTestMustWait(w *model.World) bool {
-	return len(slices.DeleteFunc(allTransfers(w), func(t *model.Transfer) bool { return t.Kind != model.TransferRestoreTest || !t.Active() })) >= defaultLimit
+	return len(slices.DeleteFunc(allTransfers(w), func(t *model.Transfer) bool {
+		return t.Kind != model.TransferRestoreTest || !t.Active()
+	})) >= defaultLimit
 }
 
 // FinishVerification records that a backup is valid. The scratch snapshot of a restore test is then deleted.

@@ -20,10 +20,22 @@ func Routes() []routes.Route {
 	const path = "/resource-definitions/{resource}/resource-connections"
 	return append([]routes.Route{
 		{Method: "GET", Path: "/node-connections", Read: listNodes},
-		{Method: "PUT", Path: "/node-connections/{node_a}/{node_b}", Mask: v1.MaskNodeConnection | v1.MaskModify, Body: routes.New[v1.NodeConnectionModify], Write: modifyNodes},
+		{
+			Method: "PUT",
+			Path:   "/node-connections/{node_a}/{node_b}",
+			Mask:   v1.MaskNodeConnection | v1.MaskModify,
+			Body:   routes.New[v1.NodeConnectionModify],
+			Write:  modifyNodes,
+		},
 		{Method: "GET", Path: path, Read: listResources},
 		{Method: "GET", Path: path + "/{node_a}/{node_b}", Read: getResources},
-		{Method: "PUT", Path: path + "/{node_a}/{node_b}", Mask: v1.MaskResourceConnection | v1.MaskModify, Body: routes.New[v1.ResourceConnectionModify], Write: modifyResources},
+		{
+			Method: "PUT",
+			Path:   path + "/{node_a}/{node_b}",
+			Mask:   v1.MaskResourceConnection | v1.MaskModify,
+			Body:   routes.New[v1.ResourceConnectionModify],
+			Write:  modifyResources,
+		},
 		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceConnection)},
 	}, proxyRoutes()...)
 }
@@ -97,7 +109,8 @@ func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if c, ok := tx.NodeConns.Get(a, b); ok {
 		old = c.Props
 	}
-	props, msgs, err := apicall.ModifyProps(prop.NodeConnection, old, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.NodeConnection, old, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +122,10 @@ func modifyNodes(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := netoptions.CheckNodes(tx.Base(), tx.World, a, b); err != nil {
 		return nil, err
 	}
-	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "Node connection between nodes '" + a + "' and '" + b + "' modified."}
+	done := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "Node connection between nodes '" + a + "' and '" + b + "' modified.",
+	}
 	return append([]v1.ApiCallRc{done}, msgs...), nil
 }
 
@@ -180,7 +196,8 @@ func findReplicaPair(w *model.World, r *routes.Request) (d *model.Definition, a,
 	}
 	for _, n := range []string{a, b} {
 		if _, ok := w.Resources.Get(d.Name, n); !ok {
-			return nil, "", "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
+			return nil, "", "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",
+				d.Name, "Node", n)
 		}
 	}
 	return d, a, b, nil
@@ -199,7 +216,8 @@ func modifyResources(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if c, ok := tx.ResourceConns.Get(d.Name, a, b); ok {
 		next = *c
 	}
-	props, msgs, err := apicall.ModifyProps(prop.ResourceConnection, next.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.ResourceConnection, next.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -208,6 +226,9 @@ func modifyResources(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err := netoptions.CheckDefinition(tx.Base(), tx.World, d.Name); err != nil {
 		return nil, err
 	}
-	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "Resource connection between nodes '" + a + "' and '" + b + "' of '" + d.Name + "' modified."}
+	done := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "Resource connection between nodes '" + a + "' and '" + b + "' of '" + d.Name + "' modified.",
+	}
 	return append([]v1.ApiCallRc{done}, msgs...), nil
 }

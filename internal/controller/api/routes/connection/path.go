@@ -27,8 +27,11 @@ func checkPaths(w *model.World, a, b string, override map[string]string) error {
 				Fix("Use Paths/%s/%s and Paths/%s/%s.", parts[1], a, parts[1], b)
 		}
 		n, ok := w.Nodes.Get(end)
-		if ok && !slices.ContainsFunc(n.Interfaces, func(i model.NetInterface) bool { return model.Key(i.Name) == model.Key(nic) }) {
-			return apicall.NotFound(v1.FailNotFoundNetInterface, describe.InterfaceName(n.Name, nic), "Node", n.Name, "NetIf", nic)
+		if ok && !slices.ContainsFunc(n.Interfaces, func(i model.NetInterface) bool {
+			return model.Key(i.Name) == model.Key(nic)
+		}) {
+			return apicall.NotFound(v1.FailNotFoundNetInterface, describe.InterfaceName(n.Name, nic), "Node", n.Name,
+				"NetIf", nic)
 		}
 	}
 	return nil

@@ -23,9 +23,22 @@ func proxyRoutes() []routes.Route {
 	const path = "/resource-definitions/{resource}/drbd-proxy"
 	mask := v1.MaskResourceConnection | v1.MaskModify
 	return []routes.Route{
-		{Method: "PUT", Path: path, Mask: v1.MaskResourceDefinition | v1.MaskModify, Body: routes.New[v1.DrbdProxyModify], Write: modifyProxy},
+		{
+			Method: "PUT",
+			Path:   path,
+			Mask:   v1.MaskResourceDefinition | v1.MaskModify,
+			Body:   routes.New[v1.DrbdProxyModify],
+			Write:  modifyProxy,
+		},
 		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.DRBDProxy)},
-		{Method: "POST", Path: path + "/enable/{node_a}/{node_b}", Mask: mask, Body: routes.New[v1.DrbdProxyEnable], Optional: true, Write: enableProxy},
+		{
+			Method:   "POST",
+			Path:     path + "/enable/{node_a}/{node_b}",
+			Mask:     mask,
+			Body:     routes.New[v1.DrbdProxyEnable],
+			Optional: true,
+			Write:    enableProxy,
+		},
 		{Method: "POST", Path: path + "/disable/{node_a}/{node_b}", Mask: mask, Write: disableProxy},
 	}
 }
@@ -60,16 +73,24 @@ func modifyProxy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 }
 
 func setCompression(props map[string]string, in *v1.DrbdProxyModify) ([]prop.Change, map[string]string, error) {
-	classes := map[string]prop.Class{noCompression: prop.DRBDProxyLZ4, "lz4": prop.DRBDProxyLZ4, "lzma": prop.DRBDProxyLZMA,
-		"zlib": prop.DRBDProxyZlib, "zstd": prop.DRBDProxyZstd}
+	classes := map[string]prop.Class{
+		noCompression: prop.DRBDProxyLZ4,
+		"lz4":         prop.DRBDProxyLZ4,
+		"lzma":        prop.DRBDProxyLZMA,
+		"zlib":        prop.DRBDProxyZlib,
+		"zstd":        prop.DRBDProxyZstd,
+	}
 	kind := strings.ToLower(in.CompressionType)
 	propClass, ok := classes[kind]
 	if !ok {
-		return nil, nil, apierror.New(v1.FailInvalidDRBDProxyCompressionType, "'%s' is not a DRBD Proxy compression type.", in.CompressionType).
+		return nil, nil, apierror.New(v1.FailInvalidDRBDProxyCompressionType,
+			"'%s' is not a DRBD Proxy compression type.", in.CompressionType).
 			Because("field compression_type has an unknown value").Fix("Use none, zlib, lzma, lz4 or zstd.")
 	}
 	clean := maps.Clone(props)
-	maps.DeleteFunc(clean, func(k, _ string) bool { return k == keyCompression || strings.HasPrefix(k, compressionNamespace) })
+	maps.DeleteFunc(clean, func(k, _ string) bool {
+		return k == keyCompression || strings.HasPrefix(k, compressionNamespace)
+	})
 	next, changes, f := prop.Modify(propClass, clean, in.CompressionProps, nil, nil)
 	if f != nil {
 		return nil, nil, f
@@ -115,7 +136,10 @@ func setProxy(tx *model.Tx, r *routes.Request, enabled bool) ([]v1.ApiCallRc, er
 	if !enabled {
 		verb = "disabled"
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "DRBD Proxy between nodes '" + a + "' and '" + b + "' of '" + d.Name + "' " + verb + "."}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: "DRBD Proxy between nodes '" + a + "' and '" + b + "' of '" + d.Name + "' " + verb + ".",
+	}}, nil
 }
 
 // putResourceConn stores a connection, or deletes it if it has no settings.
@@ -136,7 +160,8 @@ func findReplicated(w *model.World, r *routes.Request) (*model.Definition, error
 	// Unless it was specified explicitly, the layer stack is unknown until the first replica exists.
 	if len(d.Stack) > 0 && !model.HasLayer(d.Stack, v1.LayerTypeDrbd) {
 		return nil, apierror.New(v1.FailInvalidRequest, "Resource definition '%s' has no DRBD layer.", d.Name).
-			Because("DRBD Proxy carries only DRBD traffic").Fix("Specify a replicated resource; 'resource-definition list' shows the layers.")
+			Because("DRBD Proxy carries only DRBD traffic").
+			Fix("Specify a replicated resource; 'resource-definition list' shows the layers.")
 	}
 	return d, nil
 }

@@ -15,8 +15,20 @@ import (
 func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: "/controller/properties", Read: list},
-		{Method: "POST", Path: "/controller/properties", Success: 201, Mask: v1.MaskControllerConfig | v1.MaskModify, Body: routes.New[v1.ControllerPropsModify], Write: modify},
-		{Method: "DELETE", Path: "/controller/properties/{key...}", Mask: v1.MaskControllerConfig | v1.MaskDelete, Write: remove},
+		{
+			Method:  "POST",
+			Path:    "/controller/properties",
+			Success: 201,
+			Mask:    v1.MaskControllerConfig | v1.MaskModify,
+			Body:    routes.New[v1.ControllerPropsModify],
+			Write:   modify,
+		},
+		{
+			Method: "DELETE",
+			Path:   "/controller/properties/{key...}",
+			Mask:   v1.MaskControllerConfig | v1.MaskDelete,
+			Write:  remove,
+		},
 		{Method: "GET", Path: "/controller/properties/info", Read: routes.Infos(prop.Controller)},
 		{Method: "GET", Path: "/controller/properties/info/all", Read: allInfos},
 	}

@@ -19,7 +19,14 @@ func Routes() []routes.Route {
 	const path, mask = "/encryption/passphrase", v1.MaskControllerConfig
 	return []routes.Route{
 		{Method: "GET", Path: path, Read: status},
-		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.PassPhraseCreate], Write: create},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.PassPhraseCreate],
+			Write:   create,
+		},
 		{Method: "PUT", Path: path, Mask: mask | v1.MaskModify, Body: routes.New[v1.PassPhraseCreate], Write: modify},
 		{Method: "PATCH", Path: path, Mask: mask | v1.MaskModify, Body: routes.New[string], Write: enter},
 	}
@@ -56,7 +63,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func createMasterKey(tx *model.Tx, passphrase string) error {
 	k, rec, err := masterkey.New(passphrase, tx.Random)
 	if err != nil {
-		return apierror.New(v1.FailCryptInit, "Cannot generate the master key.").Because("%v", err).Fix("Check the controller's log.").Wrap(err)
+		return apierror.New(v1.FailCryptInit, "Cannot generate the master key.").Because("%v", err).
+			Fix("Check the controller's log.").Wrap(err)
 	}
 	tx.SetCrypt(rec)
 	return activateKey(tx, k, passphrase)
@@ -73,7 +81,8 @@ func activateKey(tx *model.Tx, k masterkey.Key, passphrase string) error {
 }
 
 func wrapError(err error) error {
-	return apierror.New(v1.FailCryptInit, "Cannot re-encrypt the master key.").Because("%v", err).Fix("Check the controller's log.").Wrap(err)
+	return apierror.New(v1.FailCryptInit, "Cannot re-encrypt the master key.").Because("%v", err).
+		Fix("Check the controller's log.").Wrap(err)
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {

@@ -30,10 +30,29 @@ func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: "/files", Read: list},
 		{Method: "GET", Path: path, Read: get},
-		{Method: "PUT", Path: path, Mask: v1.MaskExternalFiles | v1.MaskModify, Body: routes.New[v1.ExternalFile], Write: modify, ChangesFiles: true},
+		{
+			Method:       "PUT",
+			Path:         path,
+			Mask:         v1.MaskExternalFiles | v1.MaskModify,
+			Body:         routes.New[v1.ExternalFile],
+			Write:        modify,
+			ChangesFiles: true,
+		},
 		{Method: "DELETE", Path: path, Mask: v1.MaskExternalFiles | v1.MaskDelete, Write: remove, ChangesFiles: true},
-		{Method: "POST", Path: deployPath, Mask: v1.MaskExternalFiles | v1.MaskModify, Write: deploy, ChangesFiles: true},
-		{Method: "DELETE", Path: deployPath, Mask: v1.MaskExternalFiles | v1.MaskModify, Write: undeploy, ChangesFiles: true},
+		{
+			Method:       "POST",
+			Path:         deployPath,
+			Mask:         v1.MaskExternalFiles | v1.MaskModify,
+			Write:        deploy,
+			ChangesFiles: true,
+		},
+		{
+			Method:       "DELETE",
+			Path:         deployPath,
+			Mask:         v1.MaskExternalFiles | v1.MaskModify,
+			Write:        undeploy,
+			ChangesFiles: true,
+		},
 	}
 }
 
@@ -87,7 +106,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		escapes := strings.ContainsAny(s, "/\x00") || strings.Contains(s, "..")
 		if s == "" || escapes || len(s) > 64 {
 			return nil, apierror.New(v1.FailInvalidExternalFile, "'%s' is not a valid file suffix.", s).
-				Because("an entry of field 'alt_suffixes' is empty, too long, or contains '/' or '..'").Fix("Use a suffix such as .disabled.")
+				Because("an entry of field 'alt_suffixes' is empty, too long, or contains '/' or '..'").
+				Fix("Use a suffix such as .disabled.")
 		}
 	}
 	next := &model.ExternalFile{Path: path, UUID: tx.NewUUID(), Content: content, AltSuffixes: in.AltSuffixes}
@@ -151,8 +171,11 @@ func deploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Props = withFlag(d.Props, namespace+f.Path)
 		tx.PutDefinition(&next)
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + displayName(f.Path) + " is now deployed with " + describe.DefinitionName(d.Name) + ".",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": f.Path}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: "The " + displayName(f.Path) + " is now deployed with " + describe.DefinitionName(d.Name) + ".",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": f.Path},
+	}}, nil
 }
 
 func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -162,12 +185,19 @@ func undeploy(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	path := filePath(r)
 	if !references(d, path) {
-		return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "The " + displayName(path) + " is not deployed with " + describe.DefinitionName(d.Name) + "; nothing was changed.",
-			ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path}}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.WarnNoEffect,
+			Message: "The " + displayName(path) + " is not deployed with " + describe.DefinitionName(d.Name) +
+				"; nothing was changed.",
+			ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path},
+		}}, nil
 	}
 	removeReference(tx, d, path)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "The " + displayName(path) + " is no longer deployed with " + describe.DefinitionName(d.Name) + ".",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: "The " + displayName(path) + " is no longer deployed with " + describe.DefinitionName(d.Name) + ".",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "ExtFile": path},
+	}}, nil
 }
 
 func withFlag(props map[string]string, key string) map[string]string {

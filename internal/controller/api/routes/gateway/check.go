@@ -29,7 +29,8 @@ var (
 )
 
 func invalidField(field, cause, fix string, args ...any) error {
-	return apierror.New(v1.FailInvalidRequest, "The target configuration is not valid.").Because("field '%s': %s", field, cause).Fix(fix, args...).WithStatus(400)
+	return apierror.New(v1.FailInvalidRequest, "The target configuration is not valid.").
+		Because("field '%s': %s", field, cause).Fix(fix, args...).WithStatus(400)
 }
 
 // identify returns the ID of a target and the name of its resource.
@@ -41,7 +42,8 @@ func (p protocol) identify(in *v1.GatewayTarget) (id, resource string, err error
 			resource = m[1]
 		}
 		if resource == "" || len(id) > maxNameLen {
-			return "", "", invalidField("iqn", fmt.Sprintf("'%s' is not a valid IQN", id), "Use the format iqn.2026-01.com.example:disk1, with lowercase letters, digits and dashes.")
+			return "", "", invalidField("iqn", fmt.Sprintf("'%s' is not a valid IQN",
+				id), "Use the format iqn.2026-01.com.example:disk1, with lowercase letters, digits and dashes.")
 		}
 	case model.TargetNVMe:
 		id = in.NQN
@@ -49,7 +51,8 @@ func (p protocol) identify(in *v1.GatewayTarget) (id, resource string, err error
 			resource = m[1]
 		}
 		if resource == "" || len(id) > maxNameLen {
-			return "", "", invalidField("nqn", fmt.Sprintf("'%s' is not a valid NQN", id), "Use the format VENDOR:nvme:NAME, such as example:nvme:disk1.")
+			return "", "", invalidField("nqn", fmt.Sprintf("'%s' is not a valid NQN",
+				id), "Use the format VENDOR:nvme:NAME, such as example:nvme:disk1.")
 		}
 	default:
 		id, resource = in.Name, in.Name
@@ -67,7 +70,8 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 	}
 	field, list := "service_ips", in.ServiceIPs
 	if in.ServiceIP != "" && len(list) > 0 && in.ServiceIP != list[0] {
-		return invalidField("service_ip", "it is not the first address of service_ips", "Specify only one of the two fields.")
+		return invalidField("service_ip", "it is not the first address of service_ips",
+			"Specify only one of the two fields.")
 	}
 	if p.kind != model.TargetISCSI && len(list) == 0 {
 		field, list = "service_ip", nil
@@ -76,7 +80,8 @@ func (p protocol) applySettings(w *model.World, t *model.Target, in *v1.GatewayT
 		}
 	}
 	if len(list) == 0 {
-		return invalidField(field, "it is missing", "Specify an unused address with its prefix length, such as 10.0.0.99/24.")
+		return invalidField(field, "it is missing",
+			"Specify an unused address with its prefix length, such as 10.0.0.99/24.")
 	}
 	t.Addresses = nil
 	for _, a := range list {
@@ -107,7 +112,8 @@ func checkPortIDs(w *model.World, t *model.Target) error {
 	for _, id := range gatewayconf.PortIDs(t) {
 		for _, o := range allTargets(w) {
 			if o.ID != t.ID && slices.Contains(gatewayconf.PortIDs(o.Target), id) {
-				return invalidField("nqn", fmt.Sprintf("it results in the NVMe port ID %s, which the %s already uses", id, DisplayName(o.Kind, o.ID)), "Choose a different NQN.")
+				return invalidField("nqn", fmt.Sprintf("it results in the NVMe port ID %s, which the %s already uses",
+					id, DisplayName(o.Kind, o.ID)), "Choose a different NQN.")
 			}
 		}
 	}
@@ -133,9 +139,12 @@ func setCredentials(t *model.Target, in *v1.GatewayTarget) error {
 	for field, text := range map[string]string{"username": in.Username, "password": in.Password} {
 		switch {
 		case !secretPattern.MatchString(text):
-			return invalidField(field, "it contains characters that target software misinterprets, or starts with a dash", "Use letters, digits and . _ : @ %% + = , / ^ -")
+			return invalidField(field,
+				"it contains characters that target software misinterprets, or starts with a dash",
+				"Use letters, digits and . _ : @ %% + = , / ^ -")
 		case len(text) > maxSecretLen, strings.HasPrefix(text, "NULL"):
-			return invalidField(field, "the kernel would reject it", "Use at most %d characters, and do not start with NULL.", maxSecretLen)
+			return invalidField(field, "the kernel would reject it",
+				"Use at most %d characters, and do not start with NULL.", maxSecretLen)
 		}
 	}
 	t.Username, t.Password = in.Username, in.Password
@@ -184,12 +193,14 @@ func isHostAddress(p netip.Prefix) bool {
 func checkServiceAddress(w *model.World, t *model.Target, field, text string) (string, error) {
 	prefix, err := netip.ParsePrefix(strings.TrimSpace(text))
 	if err != nil || !isHostAddress(prefix) {
-		return "", invalidField(field, fmt.Sprintf("'%s' is not a valid service address", text), "Specify an address with its prefix length, such as 10.0.0.99/24.")
+		return "", invalidField(field, fmt.Sprintf("'%s' is not a valid service address", text),
+			"Specify an address with its prefix length, such as 10.0.0.99/24.")
 	}
 	for n := range w.Nodes.All {
 		for _, i := range n.Interfaces {
 			if a, err := netip.ParseAddr(i.Address); err == nil && a == prefix.Addr() {
-				return "", invalidField(field, fmt.Sprintf("%s is the address of node '%s'", a, n.Name), "Specify an address that no host uses; it moves with the target.")
+				return "", invalidField(field, fmt.Sprintf("%s is the address of node '%s'", a, n.Name),
+					"Specify an address that no host uses; it moves with the target.")
 			}
 		}
 	}
@@ -199,7 +210,8 @@ func checkServiceAddress(w *model.World, t *model.Target, field, text string) (s
 		}
 		for _, a := range o.Addresses {
 			if other, err := netip.ParsePrefix(a); err == nil && other.Addr() == prefix.Addr() {
-				return "", invalidField(field, fmt.Sprintf("%s belongs to the %s", prefix.Addr(), DisplayName(o.Kind, o.ID)), "Use a separate address for each target.")
+				return "", invalidField(field, fmt.Sprintf("%s belongs to the %s",
+					prefix.Addr(), DisplayName(o.Kind, o.ID)), "Use a separate address for each target.")
 			}
 		}
 	}
@@ -210,14 +222,16 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 	t.Allowed = nil
 	for _, i := range in.AllowedInitiators {
 		if !initiatorPattern.MatchString(i) || len(i) > maxNameLen {
-			return invalidField("allowed_initiators", fmt.Sprintf("'%s' is not a valid initiator name", i), "See /etc/iscsi/initiatorname.iscsi on the client.")
+			return invalidField("allowed_initiators", fmt.Sprintf("'%s' is not a valid initiator name",
+				i), "See /etc/iscsi/initiatorname.iscsi on the client.")
 		}
 		t.Allowed = append(t.Allowed, i)
 	}
 	for _, n := range in.AllowedIPs {
 		net, err := netip.ParsePrefix(n)
 		if err != nil {
-			return invalidField("allowed_ips", fmt.Sprintf("'%s' is not a valid network", n), "Use the format 10.0.0.0/24.")
+			return invalidField("allowed_ips", fmt.Sprintf("'%s' is not a valid network",
+				n), "Use the format 10.0.0.0/24.")
 		}
 		t.Allowed = append(t.Allowed, net.Masked().String())
 	}
@@ -225,9 +239,13 @@ func (p protocol) setClients(t *model.Target, in *v1.GatewayTarget) error {
 }
 
 func (p protocol) setImplementation(w *model.World, t *model.Target, requested string) error {
-	known := map[model.TargetKind][]string{model.TargetISCSI: {"iet", "tgt", "lio", "lio-t", "scst"}, model.TargetNFS: {"kernel", gatewayconf.Ganesha}}[p.kind]
+	known := map[model.TargetKind][]string{
+		model.TargetISCSI: {"iet", "tgt", "lio", "lio-t", "scst"},
+		model.TargetNFS:   {"kernel", gatewayconf.Ganesha},
+	}[p.kind]
 	if requested != "" && !slices.Contains(known, requested) {
-		return invalidField("implementation", fmt.Sprintf("'%s' is unknown", requested), "Omit the field, or use one of: %s.", strings.Join(known, ", "))
+		return invalidField("implementation", fmt.Sprintf("'%s' is unknown", requested),
+			"Omit the field, or use one of: %s.", strings.Join(known, ", "))
 	}
 	if p.kind == model.TargetNFS {
 		return setNFSServer(w, t, requested)
@@ -241,22 +259,28 @@ func (p protocol) setImplementation(w *model.World, t *model.Target, requested s
 func setNFSServer(w *model.World, t *model.Target, requested string) error {
 	exists := len(t.Volumes) > 0
 	if exists && !t.Stopped && (requested == gatewayconf.Ganesha) != (t.Implementation == gatewayconf.Ganesha) {
-		return invalidField("implementation", "the file handles of clients are not valid with a different server", "Unmount the exports on all clients and stop the target first.")
+		return invalidField("implementation", "the file handles of clients are not valid with a different server",
+			"Unmount the exports on all clients and stop the target first.")
 	}
 	for _, o := range allTargets(w) {
 		if o.Kind != model.TargetNFS || o.ID == t.ID || o.Err != nil {
 			continue
 		}
-		if requested = cmp.Or(requested, o.Implementation); requested != gatewayconf.Ganesha || o.Implementation != gatewayconf.Ganesha {
-			return invalidField("implementation", "the kernel NFS server does not allow a second NFS target, and the "+DisplayName(o.Kind, o.ID)+" exists",
+		if requested = cmp.Or(requested, o.Implementation); requested != gatewayconf.Ganesha ||
+			o.Implementation != gatewayconf.Ganesha {
+			return invalidField("implementation", "the kernel NFS server does not allow a second NFS target, and the "+
+				DisplayName(o.Kind, o.ID)+" exists",
 				"Use the implementation ganesha for all NFS targets, or add a volume and an address to '%s'.", o.ID)
 		}
 	}
 	if requested == gatewayconf.Ganesha && len(t.Addresses) > 1 {
-		return invalidField("service_ips", "NFS-Ganesha listens on a single address", "Create a target for each address.")
+		return invalidField("service_ips", "NFS-Ganesha listens on a single address",
+			"Create a target for each address.")
 	}
 	if requested == gatewayconf.Ganesha && allowsOnlyOtherFamily(t) {
-		return invalidField("allowed_ips", "NFS-Ganesha interprets the prefix length 0 as all IPv4 and all IPv6 clients", "List networks of the same IP version as the service address, or no networks to allow all clients.")
+		return invalidField("allowed_ips",
+			"NFS-Ganesha interprets the prefix length 0 as all IPv4 and all IPv6 clients",
+			"List networks of the same IP version as the service address, or no networks to allow all clients.")
 	}
 	t.Implementation = requested
 	return nil
@@ -275,11 +299,13 @@ func allowsOnlyOtherFamily(t *model.Target) bool {
 // checkVolume validates and normalizes the protocol-specific settings of a volume.
 func (p protocol) checkVolume(t *model.Target, v *v1.GatewayVolume) error {
 	if v.Number < 1 {
-		return invalidField("volumes", fmt.Sprintf("the volume number %d is not valid", v.Number), "Number volumes from 1; volume 0 is reserved for the target's private data.")
+		return invalidField("volumes", fmt.Sprintf("the volume number %d is not valid", v.Number),
+			"Number volumes from 1; volume 0 is reserved for the target's private data.")
 	}
 	if p.kind != model.TargetNFS {
 		if v.FileSystem != "" || v.ExportPath != "" {
-			return invalidField("volumes", "the file system of a block device is created by its clients", "Omit file_system and export_path.")
+			return invalidField("volumes", "the file system of a block device is created by its clients",
+				"Omit file_system and export_path.")
 		}
 		return nil
 	}
@@ -290,7 +316,8 @@ func (p protocol) checkVolume(t *model.Target, v *v1.GatewayVolume) error {
 		return invalidField("file_system", fmt.Sprintf("'%s' cannot be exported", v.FileSystem), "Use ext4 or xfs.")
 	}
 	if !pathPattern.MatchString(v.ExportPath) {
-		return invalidField("export_path", fmt.Sprintf("'%s' is not a valid path", v.ExportPath), "Use letters, digits, dots, dashes and underscores, such as /data.")
+		return invalidField("export_path", fmt.Sprintf("'%s' is not a valid path", v.ExportPath),
+			"Use letters, digits, dots, dashes and underscores, such as /data.")
 	}
 	if len(v.ExportPath) > maxPathLen {
 		return invalidField("export_path", "it is too long", "Use at most %d characters.", maxPathLen)
@@ -298,7 +325,8 @@ func (p protocol) checkVolume(t *model.Target, v *v1.GatewayVolume) error {
 	v.ExportPath = path.Clean("/" + v.ExportPath)
 	for _, o := range t.Volumes {
 		if o.Number != 0 && pathsOverlap(o.Path, v.ExportPath) {
-			return invalidField("export_path", fmt.Sprintf("'%s' overlaps with '%s' of volume %d", v.ExportPath, o.Path, o.Number), "Use a separate path for each volume.")
+			return invalidField("export_path", fmt.Sprintf("'%s' overlaps with '%s' of volume %d",
+				v.ExportPath, o.Path, o.Number), "Use a separate path for each volume.")
 		}
 	}
 	return nil

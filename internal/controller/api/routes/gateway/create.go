@@ -95,7 +95,8 @@ func isInherited(w *model.World, group, key string) bool {
 // matchesExisting reports whether a create request describes exactly the existing target.
 func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.GatewayTarget) bool {
 	requested, current := &model.Target{Kind: t.Kind, ID: t.ID}, Show(w, t)
-	if p.applySettings(w, requested, in) != nil || !slices.Equal(requested.Addresses, t.Addresses) || !slices.Equal(requested.Allowed, t.Allowed) {
+	if p.applySettings(w, requested, in) != nil || !slices.Equal(requested.Addresses, t.Addresses) ||
+		!slices.Equal(requested.Allowed, t.Allowed) {
 		return false
 	}
 	sameCredentials := requested.Username == t.Username && requested.Password == t.Password
@@ -105,9 +106,10 @@ func (p protocol) matchesExisting(w *model.World, t *model.Target, in *v1.Gatewa
 		return false
 	}
 	private := func(v v1.GatewayVolume) bool { return v.Number == 0 }
-	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), private), slices.DeleteFunc(current.Volumes, private), func(a, b v1.GatewayVolume) bool {
-		return p.checkVolume(requested, &a) == nil && sameVolume(a, b)
-	})
+	return slices.EqualFunc(slices.DeleteFunc(slices.Clone(in.Volumes), private),
+		slices.DeleteFunc(current.Volumes, private), func(a, b v1.GatewayVolume) bool {
+			return p.checkVolume(requested, &a) == nil && sameVolume(a, b)
+		})
 }
 
 // checkUnused rejects a target ID that is already in use.
@@ -140,9 +142,12 @@ func (p protocol) ensureGroup(tx *model.Tx, requested string) (string, error) {
 }
 
 // defineVolume creates the volume definition for a volume of the target.
-func (p protocol) defineVolume(tx *model.Tx, t *model.Target, d *model.Definition, v v1.GatewayVolume, gross bool) (*model.VolumeDefinition, error) {
+func (p protocol) defineVolume(
+	tx *model.Tx, t *model.Target, d *model.Definition, v v1.GatewayVolume, gross bool,
+) (*model.VolumeDefinition, error) {
 	if _, exists := t.Volume(v.Number); exists {
-		return nil, invalidField("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number), "Use a unique number for each volume.")
+		return nil, invalidField("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number),
+			"Use a unique number for each volume.")
 	}
 	props := map[string]string{}
 	if v.FileSystem != "" {
@@ -155,7 +160,12 @@ func (p protocol) defineVolume(tx *model.Tx, t *model.Target, d *model.Definitio
 			}
 		}
 	}
-	vd, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{Number: &v.Number, SizeKiB: v.SizeKiB, Gross: gross, Props: props})
+	vd, err := definition.CreateVolume(tx, d.Name, definition.VolumeSpec{
+		Number:  &v.Number,
+		SizeKiB: v.SizeKiB,
+		Gross:   gross,
+		Props:   props,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +178,8 @@ func (p protocol) defineVolume(tx *model.Tx, t *model.Target, d *model.Definitio
 func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := *r.Body.(*v1.GatewayTarget)
 	if len(in.Volumes) > 0 || in.ResourceGroup != "" {
-		return nil, invalidField("volumes", "this endpoint changes only addresses, clients and passwords", "Change volumes individually, and the group with 'resource-definition modify'.")
+		return nil, invalidField("volumes", "this endpoint changes only addresses, clients and passwords",
+			"Change volumes individually, and the group with 'resource-definition modify'.")
 	}
 	return p.change(tx, r, func(t *model.Target) error {
 		// Omitted fields keep their values.
@@ -194,7 +205,8 @@ func (p protocol) modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 func volumeNumber(r *routes.Request) (int, error) {
 	n, err := strconv.Atoi(r.Param("volume"))
 	if err != nil || n < 1 {
-		return 0, invalidField("number", fmt.Sprintf("'%s' is not a valid volume number", r.Param("volume")), "Number volumes from 1.")
+		return 0, invalidField("number", fmt.Sprintf("'%s' is not a valid volume number", r.Param("volume")),
+			"Number volumes from 1.")
 	}
 	return n, nil
 }
@@ -207,7 +219,8 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 		return nil, err
 	}
 	if in.Number != 0 && in.Number != n {
-		return nil, invalidField("number", fmt.Sprintf("the path specifies %d, but the body specifies %d", n, in.Number), "Omit it from the body.")
+		return nil, invalidField("number", fmt.Sprintf("the path specifies %d, but the body specifies %d",
+			n, in.Number), "Omit it from the body.")
 	}
 	in.Number = n
 	var resized []v1.ApiCallRc
@@ -218,8 +231,10 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 		}
 		if _, exists := t.Volume(n); exists {
 			var err error
-			resized, err = resourcedefinition.ModifyVolume(tx, &routes.Request{Path: map[string]string{"resource": d.Name, "volume_number": strconv.Itoa(n)},
-				Body: &v1.VolumeDefinitionModify{SizeKiB: &in.SizeKiB}})
+			resized, err = resourcedefinition.ModifyVolume(tx, &routes.Request{
+				Path: map[string]string{"resource": d.Name, "volume_number": strconv.Itoa(n)},
+				Body: &v1.VolumeDefinitionModify{SizeKiB: &in.SizeKiB},
+			})
 			return err
 		}
 		if err := p.checkVolume(t, &in); err != nil {
@@ -248,7 +263,10 @@ func (p protocol) removeVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc,
 				Because("the target is started").Fix("Stop the target first, and start it again afterwards.")
 		}
 		t.Volumes = slices.DeleteFunc(t.Volumes, func(v model.TargetVolume) bool { return v.Number == n })
-		_, err := resourcedefinition.RemoveVolume(tx, &routes.Request{Path: map[string]string{"resource": t.Definition, "volume_number": strconv.Itoa(n)}})
+		_, err := resourcedefinition.RemoveVolume(tx, &routes.Request{Path: map[string]string{
+			"resource":      t.Definition,
+			"volume_number": strconv.Itoa(n),
+		}})
 		return err
 	})
 }

@@ -49,8 +49,10 @@ func (p protocol) findOrAdopt(tx *model.Tx, r *routes.Request) (*model.Target, e
 		return nil, err
 	}
 	if t.Err != nil {
-		return nil, apierror.New(v1.FailInvalidExternalFile, "Cannot adopt the %s.", DisplayName(p.kind, t.ID)).Because("%v", t.Err).
-			Fix("Nothing was changed. Use 'file modify %s' to correct the file or to continue managing it manually.", gatewayconf.Path(t.Target))
+		return nil, apierror.New(v1.FailInvalidExternalFile, "Cannot adopt the %s.", DisplayName(p.kind, t.ID)).
+			Because("%v", t.Err).
+			Fix("Nothing was changed. Use 'file modify %s' to correct the file or to continue managing it manually.",
+				gatewayconf.Path(t.Target))
 	}
 	gatewayconf.Adopt(tx, t.Target)
 	return t.Target, nil

@@ -21,13 +21,16 @@ func Guard(tx *model.Tx) error {
 			continue
 		}
 		if setting := unsafeSetting(tx.World, t); setting != "" && setting != unsafeSetting(tx.Base(), t) {
-			return apierror.New(v1.FailInvalidRequest, "Two nodes could serve the %s at the same time.", DisplayName(t.Kind, t.ID)).
+			return apierror.New(v1.FailInvalidRequest, "Two nodes could serve the %s at the same time.",
+				DisplayName(t.Kind, t.ID)).
 				Because("resource '%s' would have %s", t.Definition, setting).
-				Fix("Keep targets in a resource group with DRBD, quorum and a single Primary.").Ref("RscDfn", t.Definition)
+				Fix("Keep targets in a resource group with DRBD, quorum and a single Primary.").
+				Ref("RscDfn", t.Definition)
 		}
 		for _, v := range t.Volumes {
 			if isVolumeDeleting(tx.World, t, v.Number) && !isVolumeDeleting(tx.Base(), t, v.Number) {
-				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' belongs to a target.", v.Number, t.Definition).
+				return apierror.New(v1.FailInUse, "Volume %d of resource '%s' belongs to a target.",
+					v.Number, t.Definition).
 					Because("the %s cannot start without it", DisplayName(t.Kind, t.ID)).
 					Fix("Use 'delete-volume' of 'holdfast gateway'.").Ref("RscDfn", t.Definition)
 			}

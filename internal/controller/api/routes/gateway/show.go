@@ -12,7 +12,12 @@ import (
 
 // Show converts a target to its API representation. For a broken target, it returns the parts that exist.
 func Show(w *model.World, t *model.Target) v1.GatewayTarget {
-	out := v1.GatewayTarget{Username: t.Username, Implementation: t.Implementation, Volumes: []v1.GatewayVolume{}, Status: status(w, t)}
+	out := v1.GatewayTarget{
+		Username:       t.Username,
+		Implementation: t.Implementation,
+		Volumes:        []v1.GatewayVolume{},
+		Status:         status(w, t),
+	}
 	switch t.Kind {
 	case model.TargetISCSI:
 		out.IQN, out.ServiceIPs, out.AllowedInitiators = t.ID, t.Addresses, t.Allowed
@@ -52,7 +57,13 @@ const (
 )
 
 func status(w *model.World, t *model.Target) *v1.GatewayStatus {
-	out := &v1.GatewayStatus{State: stateUnknown, Service: "Stopped", Nodes: []string{}, Volumes: []v1.GatewayVolumeState{}, Primary: ActiveNode(w, t)}
+	out := &v1.GatewayStatus{
+		State:   stateUnknown,
+		Service: "Stopped",
+		Nodes:   []string{},
+		Volumes: []v1.GatewayVolumeState{},
+		Primary: ActiveNode(w, t),
+	}
 	for r := range w.Resources.Under(t.Definition) {
 		out.Nodes = append(out.Nodes, r.Node)
 	}
@@ -93,11 +104,12 @@ func ActiveNode(w *model.World, t *model.Target) string {
 // online node uses the resource.
 func Unserved(w *model.World, t *model.Target) map[string]string {
 	out := map[string]string{}
-	if active := ActiveNode(w, t); !t.ShouldRun() || active != "" && w.Online(active) {
+	if active := ActiveNode(w, t); !t.ShouldRun() || (active != "" && w.Online(active)) {
 		return out
 	}
 	for r := range w.Resources.Under(t.Definition) {
-		out[r.Node] = "no node is known to serve it; that requires quorum, UpToDate data and services that start: see 'holdfast doctor' and the satellite's log"
+		out[r.Node] = "no node is known to serve it; that requires quorum, UpToDate data and services that start: " +
+			"see 'holdfast doctor' and the satellite's log"
 		if !w.Online(r.Node) {
 			out[r.Node] = "the satellite is offline; see 'node list'"
 		}

@@ -25,17 +25,52 @@ func Routes() (out []routes.Route) {
 		k, path := protocolOf(kind), "/"+string(kind)
 		out = append(out,
 			routes.Route{Method: "GET", Path: path, Read: k.list},
-			routes.Route{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.GatewayTarget], Write: k.create},
+			routes.Route{
+				Method:  "POST",
+				Path:    path,
+				Success: 201,
+				Mask:    mask | v1.MaskCreate,
+				Body:    routes.New[v1.GatewayTarget],
+				Write:   k.create,
+			},
 			routes.Route{Method: "GET", Path: path + "/{target}", Read: k.get},
-			routes.Route{Method: "PUT", Path: path + "/{target}", Mask: mask | v1.MaskModify, Body: routes.New[v1.GatewayTarget], Write: k.modify},
+			routes.Route{
+				Method: "PUT",
+				Path:   path + "/{target}",
+				Mask:   mask | v1.MaskModify,
+				Body:   routes.New[v1.GatewayTarget],
+				Write:  k.modify,
+			},
 			routes.Route{Method: "DELETE", Path: path + "/{target}", Mask: mask | v1.MaskDelete, Write: k.remove},
 			routes.Route{Method: "POST", Path: path + "/{target}/start", Mask: mask | v1.MaskModify, Write: k.start},
 			routes.Route{Method: "POST", Path: path + "/{target}/stop", Mask: mask | v1.MaskModify, Write: k.stop},
-			routes.Route{Method: "POST", Path: path + "/{target}/upgrade", Mask: mask | v1.MaskModify, Write: k.upgrade},
-			routes.Route{Method: "POST", Path: path + "/{target}/revert", Mask: mask | v1.MaskModify, Write: k.revert, ChangesFiles: true},
+			routes.Route{
+				Method: "POST",
+				Path:   path + "/{target}/upgrade",
+				Mask:   mask | v1.MaskModify,
+				Write:  k.upgrade,
+			},
+			routes.Route{
+				Method:       "POST",
+				Path:         path + "/{target}/revert",
+				Mask:         mask | v1.MaskModify,
+				Write:        k.revert,
+				ChangesFiles: true,
+			},
 			routes.Route{Method: "GET", Path: path + "/{target}/{volume}", Read: k.getVolume},
-			routes.Route{Method: "PUT", Path: path + "/{target}/{volume}", Mask: mask | v1.MaskModify, Body: routes.New[v1.GatewayVolume], Write: k.putVolume},
-			routes.Route{Method: "DELETE", Path: path + "/{target}/{volume}", Mask: mask | v1.MaskModify, Write: k.removeVolume})
+			routes.Route{
+				Method: "PUT",
+				Path:   path + "/{target}/{volume}",
+				Mask:   mask | v1.MaskModify,
+				Body:   routes.New[v1.GatewayVolume],
+				Write:  k.putVolume,
+			},
+			routes.Route{
+				Method: "DELETE",
+				Path:   path + "/{target}/{volume}",
+				Mask:   mask | v1.MaskModify,
+				Write:  k.removeVolume,
+			})
 	}
 	return out
 }
@@ -79,7 +114,8 @@ func (p protocol) getVolume(w *model.World, r *routes.Request) (any, error) {
 			return v1.GatewayVolumeResponse{Volume: v, Status: target.Status.Volumes[i]}, nil
 		}
 	}
-	return nil, apicall.NotFound(v1.FailNotFoundVolumeDefinition, "volume "+r.Param("volume")+" of "+DisplayName(p.kind, t.ID))
+	return nil, apicall.NotFound(v1.FailNotFoundVolumeDefinition,
+		"volume "+r.Param("volume")+" of "+DisplayName(p.kind, t.ID))
 }
 
 // change applies f to a copy of a target and stores the result. It rejects a target that is being deleted.
@@ -90,7 +126,8 @@ func (p protocol) change(tx *model.Tx, r *routes.Request, f func(*model.Target) 
 	}
 	if t.Deleting != nil {
 		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", DisplayName(p.kind, t.ID)).
-			Because("a deletion cannot be canceled").Fix("Wait until the deletion has finished, and create a new target.")
+			Because("a deletion cannot be canceled").
+			Fix("Wait until the deletion has finished, and create a new target.")
 	}
 	next := *t
 	next.Volumes = slices.Clone(t.Volumes)
@@ -120,7 +157,8 @@ func (p protocol) remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 	}
 	for s := range tx.Snapshots.Under(t.Definition) {
 		return nil, apierror.New(v1.FailExistsSnapshotDefinition, "The %s has snapshots.", DisplayName(p.kind, t.ID)).
-			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.", t.Definition).Ref("Snapshot", s.Name)
+			Because("snapshot '%s' exists", s.Name).Fix("Delete the snapshots of resource '%s' first.",
+			t.Definition).Ref("Snapshot", s.Name)
 	}
 	MarkDeleting(tx, t)
 	return []v1.ApiCallRc{apicall.Deleted(DisplayName(p.kind, t.ID), t.UUID, "RscDfn", t.Definition)}, nil

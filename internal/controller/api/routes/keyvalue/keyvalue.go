@@ -21,8 +21,21 @@ func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: path, Read: list},
 		{Method: "GET", Path: path + "/{instance}", Read: get},
-		{Method: "PUT", Path: path + "/{instance}", Mask: v1.MaskControllerConfig | v1.MaskModify, Body: routes.New[v1.KeyValueStoreModify], Write: modify, NoWait: true},
-		{Method: "DELETE", Path: path + "/{instance}", Mask: v1.MaskControllerConfig | v1.MaskDelete, Write: remove, NoWait: true},
+		{
+			Method: "PUT",
+			Path:   path + "/{instance}",
+			Mask:   v1.MaskControllerConfig | v1.MaskModify,
+			Body:   routes.New[v1.KeyValueStoreModify],
+			Write:  modify,
+			NoWait: true,
+		},
+		{
+			Method: "DELETE",
+			Path:   path + "/{instance}",
+			Mask:   v1.MaskControllerConfig | v1.MaskDelete,
+			Write:  remove,
+			NoWait: true,
+		},
 	}
 }
 
@@ -65,7 +78,11 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	} else {
 		tx.PutKeyValueStore(next)
 	}
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: "Successfully updated " + displayName(next.Name) + ".", ObjRefs: map[string]string{"KVS": next.Name}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: "Successfully updated " + displayName(next.Name) + ".",
+		ObjRefs: map[string]string{"KVS": next.Name},
+	}}, nil
 }
 
 // applyChanges returns the entries after a modification. Keys are normalized like property keys, without
@@ -106,5 +123,9 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return []v1.ApiCallRc{apicall.Missing(displayName(n), "KVS", n)}, nil
 	}
 	tx.DeleteKeyValueStore(n)
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: "Successfully deleted " + displayName(n) + ".", ObjRefs: map[string]string{"KVS": n}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Deleted,
+		Message: "Successfully deleted " + displayName(n) + ".",
+		ObjRefs: map[string]string{"KVS": n},
+	}}, nil
 }

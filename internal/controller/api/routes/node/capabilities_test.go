@@ -30,10 +30,11 @@ func TestNodeWithoutDRBD(t *testing.T) {
 		for _, n := range cluster.Get[[]v1.Node](c, "/v1/nodes") {
 			reasons, unsupported := n.UnsupportedLayers["DRBD"]
 			explained := len(reasons) > 0 && strings.Contains(strings.Join(reasons, " "), "drbd")
-			if unsupported != (n.Name == "bare") || unsupported && !explained {
+			if unsupported != (n.Name == "bare") || (unsupported && !explained) {
 				t.Errorf("%s: reasons why DRBD is unsupported = %q", n.Name, reasons)
 			}
-			if warned := strings.Contains(strings.Join(n.Warnings, " "), "silently diverge"); warned != (n.Name != "bare") {
+			if warned := strings.Contains(strings.Join(n.Warnings, " "),
+				"silently diverge"); warned != (n.Name != "bare") {
 				t.Errorf("%s: warnings = %q", n.Name, n.Warnings)
 			}
 		}
@@ -45,15 +46,25 @@ func TestNodeWithoutDRBD(t *testing.T) {
 			t.Errorf("explanation of node n1 = %q", explanation)
 		}
 		three, two := v1.FlexInt(3), v1.FlexInt(2)
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "three", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "two", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two}})
-		status, body := c.Call("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{ResourceDefinitionName: "many", VolumeSizes: []int64{1 << 20}})
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         "three",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three},
+		})
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         "two",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &two},
+		})
+		status, body := c.Call("POST", "/v1/resource-groups/three/spawn", v1.ResourceGroupSpawn{
+			ResourceDefinitionName: "many",
+			VolumeSizes:            []int64{1 << 20},
+		})
 		if status < http.StatusBadRequest || !strings.Contains(string(body), "bare") {
 			t.Errorf("spawning three replicas returned %d %s", status, body)
 		}
 		c.Spawn("two", "data")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
-		status, body = c.Call("POST", "/v1/resource-definitions/data/resources/bare", v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
+		status, body = c.Call("POST", "/v1/resource-definitions/data/resources/bare",
+			v1.ResourceCreate{Resource: &v1.Resource{Props: map[string]string{"StorPoolName": "pool"}}})
 		if status < http.StatusBadRequest || !strings.Contains(string(body), "drbd") {
 			t.Errorf("creating a replica explicitly returned %d %s", status, body)
 		}

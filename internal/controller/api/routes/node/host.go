@@ -26,7 +26,8 @@ func checkDuplicateSatellite(w *model.World, n *model.Node) error {
 		if other.Identity != "" && !w.Online(other.Name) {
 			continue
 		}
-		return apierror.New(v1.FailExistsNode, "The satellite at %s, port %d, is already registered as node '%s'.", addr.Address, addr.Port, other.Name).
+		return apierror.New(v1.FailExistsNode, "The satellite at %s, port %d, is already registered as node '%s'.",
+			addr.Address, addr.Port, other.Name).
 			Because("each host can be only one node; two nodes would store both replicas on the same disk").
 			Fix("Specify the address of '%s', or use node '%s'.", n.Name, other.Name).Ref("Node", other.Name)
 	}
@@ -42,7 +43,8 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in, _ := r.Body.(*v1.NodeAdopt)
 	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailInUse, "Cannot replace the host of node '%s'.", n.Name).
-			Because("its current host is online").Fix("Stop the satellite on that host first, or delete the node.").Ref("Node", n.Name)
+			Because("its current host is online").
+			Fix("Stop the satellite on that host first, or delete the node.").Ref("Node", n.Name)
 	}
 	replicas := 0
 	for range tx.ResourcesOn(n.Name) {
@@ -50,8 +52,10 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if replicas > 0 && (in == nil || !in.Force) {
 		return nil, apierror.New(v1.FailInUse, "Cannot replace the host of node '%s'.", n.Name).
-			Because("the node has %d resources, and the new host receives their entire configuration, including passphrases", replicas).
-			Fix("If the host at the node's address is the intended replacement or reinstallation, use 'node adopt --force %s'.", n.Name).Ref("Node", n.Name)
+			Because("the node has %d resources, and the new host receives their entire configuration, "+
+				"including passphrases", replicas).
+			Fix("If the host at the node's address is the intended replacement or reinstallation, "+
+				"use 'node adopt --force %s'.", n.Name).Ref("Node", n.Name)
 	}
 	next := *n
 	now := tx.Now
@@ -60,7 +64,8 @@ func adopt(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if st, ok := tx.NodeStatus.Get(n.Name); ok {
 		// Retry a connection that was previously rejected.
 		status := *st
-		status.State, status.Reason, status.Since = model.ConnConnected, "the controller is connecting to the host at the node's address", tx.Now
+		status.State, status.Reason, status.Since = model.ConnConnected,
+			"the controller is connecting to the host at the node's address", tx.Now
 		tx.SetNodeStatus(&status)
 	}
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)

@@ -26,7 +26,8 @@ func TestLeftoversOfLostNode(t *testing.T) {
 		c.Node("n3").Cut(false)
 		c.Register("n3")
 		time.Sleep(time.Minute) // simulated time
-		if node := cluster.Get[v1.Node](c, "/v1/nodes/n3"); !strings.Contains(strings.Join(node.Warnings, " "), "no replica: old.") {
+		if node := cluster.Get[v1.Node](c, "/v1/nodes/n3"); !strings.Contains(strings.Join(node.Warnings, " "),
+			"no replica: old.") {
 			t.Errorf("no warning about the leftovers on the node: %+v", node)
 		}
 		c.Spawn("three", "data")
@@ -65,7 +66,8 @@ func TestLeftoverBlocksNewReplica(t *testing.T) {
 					t.Errorf("reboot %v: a replica was placed on %s", reboot, lost)
 				}
 			}
-			status, resp := c.Call("POST", "/v1/resource-definitions/old/resources", []v1.ResourceCreate{clustertest.OnPool(lost, "pool")})
+			status, resp := c.Call("POST", "/v1/resource-definitions/old/resources",
+				[]v1.ResourceCreate{clustertest.OnPool(lost, "pool")})
 			if !strings.Contains(string(resp), "remove") {
 				t.Errorf("reboot %v: creating a replica explicitly returned %d, %s", reboot, status, resp)
 			}

@@ -49,7 +49,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if len(diskful) > 0 {
 		deleted.Details += fmt.Sprintf("\nIts replicas of %s are also deleted.", formatNames(diskful))
-		deleted.Correction = "Use 'resource-group adjust' to create replicas on other nodes if fewer remain than the resource groups require."
+		deleted.Correction = "Use 'resource-group adjust' to create replicas on other nodes if fewer remain than the " +
+			"resource groups require."
 	}
 	return []v1.ApiCallRc{deleted}, nil
 }
@@ -62,7 +63,8 @@ func Leave(tx *model.Tx, name string) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if replicas := slices.Collect(tx.ResourcesOn(n.Name)); len(replicas) > 0 {
-		return nil, apierror.New(v1.FailExistsVolume, "Node '%s' still has %d resource(s) and cannot leave the cluster.", n.Name, len(replicas)).
+		return nil, apierror.New(v1.FailExistsVolume,
+			"Node '%s' still has %d resource(s) and cannot leave the cluster.", n.Name, len(replicas)).
 			Because("resources on it: %s", formatNames(replicas)).
 			Fix("Delete or move them first ('node evacuate %s').", n.Name).Ref("Node", n.Name)
 	}
@@ -90,16 +92,20 @@ func checkReplicas(w *model.World, n *model.Node, replicas []*model.Resource) er
 	case len(used) > 0:
 		return apierror.New(v1.FailInUse, "Node '%s' is in use and cannot be deleted.", n.Name).
 			Because("resources in use on it: %s", formatNames(used)).
-			Fix("Unmount them or stop the applications that use them, or move them to other nodes first ('node evacuate %s').", n.Name).Ref("Node", n.Name)
+			Fix("Unmount them or stop the applications that use them, "+
+				"or move them to other nodes first ('node evacuate %s').", n.Name).Ref("Node", n.Name)
 	case len(last) > 0:
-		return apierror.New(v1.FailExistsVolume, "Node '%s' has the last UpToDate replica of %d resource(s) and cannot be deleted.", n.Name, len(last)).
+		return apierror.New(v1.FailExistsVolume,
+			"Node '%s' has the last UpToDate replica of %d resource(s) and cannot be deleted.", n.Name, len(last)).
 			Because("no other node is known to have all data of %s", formatNames(last)).
-			Fix("Delete or move them first ('node evacuate %s'), or use 'node lost %s' if the host is permanently lost.", n.Name, n.Name).
+			Fix("Delete or move them first ('node evacuate %s'), "+
+				"or use 'node lost %s' if the host is permanently lost.", n.Name, n.Name).
 			Ref("Node", n.Name)
 	case len(replicas) > 0 && !w.Online(n.Name):
 		return apierror.New(v1.FailNotConnected, "Node '%s' is offline and has %d resource(s).", n.Name, len(replicas)).
 			Because("its satellite cannot take them down: %s", describe.OfflineReason(w, n.Name)).
-			Fix("Start the satellite, or use 'node lost %s' if the host is permanently lost.", n.Name).Ref("Node", n.Name)
+			Fix("Start the satellite, or use 'node lost %s' if the host is permanently lost.",
+				n.Name).Ref("Node", n.Name)
 	}
 	return nil
 }
@@ -107,7 +113,8 @@ func checkReplicas(w *model.World, n *model.Node, replicas []*model.Resource) er
 // isLastUpToDate reports whether no other replica is known to have all data of res. Without DRBD, every
 // replica has its own data.
 func isLastUpToDate(w *model.World, res *model.Resource) bool {
-	return res.Diskless == model.Diskful && len(res.Volumes) > 0 && replica.OtherUpToDate(w, res.Definition, res.Node) == nil
+	return res.Diskless == model.Diskful && len(res.Volumes) > 0 &&
+		replica.OtherUpToDate(w, res.Definition, res.Node) == nil
 }
 
 func checkSnapshots(w *model.World, n *model.Node) error {
@@ -115,9 +122,11 @@ func checkSnapshots(w *model.World, n *model.Node) error {
 	if len(snapshots) == 0 {
 		return nil
 	}
-	return apierror.New(v1.FailExistsSnapshot, "Node '%s' still has %d snapshots and cannot be deleted.", n.Name, len(snapshots)).
+	return apierror.New(v1.FailExistsSnapshot, "Node '%s' still has %d snapshots and cannot be deleted.",
+		n.Name, len(snapshots)).
 		Because("one of them is %s", describe.SnapshotName(snapshots[0].Definition, snapshots[0].Name)).
-		Fix("Delete them only on this node with 'snapshot delete -n %[1]s RESOURCE SNAPSHOT' ('snapshot list -n %[1]s' shows them), or use 'node lost %[1]s' if the host is permanently lost.", n.Name).
+		Fix("Delete them only on this node with 'snapshot delete -n %[1]s RESOURCE SNAPSHOT' ('snapshot list -n "+
+			"%[1]s' shows them), or use 'node lost %[1]s' if the host is permanently lost.", n.Name).
 		Ref("Node", n.Name)
 }
 
@@ -142,9 +151,11 @@ func lost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return []v1.ApiCallRc{apicall.Missing(describe.NodeName(r.Param("node")), "Node", r.Param("node"))}, nil
 	}
 	if tx.Online(n.Name) {
-		return nil, apierror.New(v1.FailExistsNodeConnection, "Node '%s' is online and cannot be declared lost.", n.Name).
+		return nil, apierror.New(v1.FailExistsNodeConnection, "Node '%s' is online and cannot be declared lost.",
+			n.Name).
 			Because("its satellite is connected").
-			Fix("Use 'node delete %s', or stop the satellite first if you really want to discard the records of its resources.", n.Name)
+			Fix("Use 'node delete %s', or stop the satellite first if you really want to discard the records of its "+
+				"resources.", n.Name)
 	}
 	var lostReplicas []*model.Resource
 	for res := range tx.ResourcesOn(n.Name) {
@@ -159,7 +170,8 @@ func lost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	tx.DeleteNode(n.Name)
 	rc := apicall.Deleted(describe.NodeName(n.Name), uuid, "Node", n.Name)
 	if len(lostReplicas) > 0 {
-		rc.Correction = "The volumes on the host were not changed; wipe them manually before the host joins a cluster again."
+		rc.Correction = "The volumes on the host were not changed; wipe them manually before the host joins a " +
+			"cluster again."
 	}
 	return append([]v1.ApiCallRc{rc}, warnDataLoss(tx.Base(), lostReplicas)...), nil
 }
@@ -167,7 +179,9 @@ func lost(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 // wasUpToDate reports whether a replica was UpToDate in the last report of its node.
 func wasUpToDate(w *model.World, r *model.Resource) bool {
 	st, ok := w.ResourceStatus.Get(r.Definition, r.Node)
-	return ok && len(st.Volumes) > 0 && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool { return v.DiskState != drbd.DiskUpToDate })
+	return ok && len(st.Volumes) > 0 && !slices.ContainsFunc(st.Volumes, func(v model.VolumeStatus) bool {
+		return v.DiskState != drbd.DiskUpToDate
+	})
 }
 
 // warnDataLoss returns a warning for the resources whose last UpToDate replica was on a lost node.
@@ -189,10 +203,13 @@ func warnDataLoss(w *model.World, lostReplicas []*model.Resource) []v1.ApiCallRc
 	if len(names) == 0 {
 		return nil
 	}
-	return []v1.ApiCallRc{{RetCode: v1.WarnNotFound | v1.MaskNode | v1.MaskDelete,
-		Message:    "No UpToDate replica remains of " + strings.Join(names, ", ") + ".",
-		Cause:      "The only replica that was known to have all data was on this node.",
-		Correction: "If the host or its disks are still readable, save the volumes before anything is wiped. Otherwise restore a backup."}}
+	return []v1.ApiCallRc{{
+		RetCode: v1.WarnNotFound | v1.MaskNode | v1.MaskDelete,
+		Message: "No UpToDate replica remains of " + strings.Join(names, ", ") + ".",
+		Cause:   "The only replica that was known to have all data was on this node.",
+		Correction: "If the host or its disks are still readable, save the volumes before anything is wiped. " +
+			"Otherwise restore a backup.",
+	}}
 }
 
 // evacuate excludes a node from placement and starts moving its replicas to other nodes. A background task
@@ -232,7 +249,8 @@ func evict(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if tx.Online(n.Name) {
 		return nil, apierror.New(v1.FailInUse, "Node '%s' is online and cannot be evicted.", n.Name).
-			Because("its satellite is connected").Fix("Use 'node evacuate %s' to move its resources to other nodes.", n.Name).Ref("Node", n.Name)
+			Because("its satellite is connected").Fix("Use 'node evacuate %s' to move its resources to other nodes.",
+			n.Name).Ref("Node", n.Name)
 	}
 	if !n.Type.HasSatellite() {
 		return nil, apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot be evicted.", n.Name).
@@ -274,7 +292,8 @@ func deleteReplicas(tx *model.Tx, node string) {
 				others++
 			}
 		}
-		last := others == 0 || replica.IsUpToDate(tx.World, res) && replica.OtherUpToDate(tx.World, res.Definition, node) == nil
+		last := others == 0 ||
+			(replica.IsUpToDate(tx.World, res) && replica.OtherUpToDate(tx.World, res.Definition, node) == nil)
 		if last && res.Diskless == model.Diskful {
 			continue
 		}

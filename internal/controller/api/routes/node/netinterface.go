@@ -20,9 +20,27 @@ func interfaceRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: path, Read: listInterfaces},
 		{Method: "GET", Path: path + "/{netinterface}", Read: getInterface},
-		{Method: "POST", Path: path, Success: 201, Mask: v1.MaskNetInterface | v1.MaskCreate, Body: routes.New[v1.NetInterface], Write: createInterface},
-		{Method: "PUT", Path: path + "/{netinterface}", Mask: v1.MaskNetInterface | v1.MaskModify, Body: routes.New[v1.NetInterface], Write: modifyInterface},
-		{Method: "DELETE", Path: path + "/{netinterface}", Mask: v1.MaskNetInterface | v1.MaskDelete, Write: removeInterface},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    v1.MaskNetInterface | v1.MaskCreate,
+			Body:    routes.New[v1.NetInterface],
+			Write:   createInterface,
+		},
+		{
+			Method: "PUT",
+			Path:   path + "/{netinterface}",
+			Mask:   v1.MaskNetInterface | v1.MaskModify,
+			Body:   routes.New[v1.NetInterface],
+			Write:  modifyInterface,
+		},
+		{
+			Method: "DELETE",
+			Path:   path + "/{netinterface}",
+			Mask:   v1.MaskNetInterface | v1.MaskDelete,
+			Write:  removeInterface,
+		},
 	}
 }
 
@@ -88,7 +106,8 @@ func mergeInterface(in v1.NetInterface, out model.NetInterface) (model.NetInterf
 	if in.SatelliteEncryptionType != "" {
 		out.Encryption = strings.ToUpper(in.SatelliteEncryptionType)
 		if out.Encryption != "PLAIN" && out.Encryption != "SSL" {
-			return out, apierror.New(v1.FailInvalidEncryptType, "'%s' is not a valid encryption type.", in.SatelliteEncryptionType).
+			return out, apierror.New(v1.FailInvalidEncryptType, "'%s' is not a valid encryption type.",
+				in.SatelliteEncryptionType).
 				Because("field 'satellite_encryption_type' has an unknown value").Fix("Use PLAIN or SSL.")
 		}
 	}
@@ -96,7 +115,8 @@ func mergeInterface(in v1.NetInterface, out model.NetInterface) (model.NetInterf
 		out.Port = int(*in.SatellitePort)
 		if out.Port < 1 || out.Port > 65535 {
 			return out, apierror.New(v1.FailInvalidNetPort, "%d is not a valid TCP port.", out.Port).
-				Because("field 'satellite_port' must be between 1 and 65535").Fix("Use 3366 (plain) or 3367 (SSL) unless the satellite is configured differently.")
+				Because("field 'satellite_port' must be between 1 and 65535").
+				Fix("Use 3366 (plain) or 3367 (SSL) unless the satellite is configured differently.")
 		}
 	}
 	switch {
@@ -135,12 +155,15 @@ func createInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Active = active
 	}
 	tx.PutNode(&next)
-	return []v1.ApiCallRc{apicall.Created(describe.InterfaceName(n.Name, nic.Name), nic.UUID, "Node", n.Name, "NetIf", nic.Name)}, nil
+	return []v1.ApiCallRc{
+		apicall.Created(describe.InterfaceName(n.Name, nic.Name), nic.UUID, "Node", n.Name, "NetIf", nic.Name),
+	}, nil
 }
 
 func notSatelliteConnError(i string) *apierror.Error {
 	return apierror.New(v1.FailInvalidNetPort, "Net interface '%s' cannot be the satellite connection.", i).
-		Because("'is_active' requires satellite_port and satellite_encryption_type").Fix("Also specify the port and the encryption type.")
+		Because("'is_active' requires satellite_port and satellite_encryption_type").
+		Fix("Also specify the port and the encryption type.")
 }
 
 func modifyInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -176,7 +199,9 @@ func modifyInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		next.Active = nic.Name
 	}
 	tx.PutNode(&next)
-	return []v1.ApiCallRc{apicall.Modified(describe.InterfaceName(n.Name, nic.Name), nic.UUID, "Node", n.Name, "NetIf", nic.Name)}, nil
+	return []v1.ApiCallRc{
+		apicall.Modified(describe.InterfaceName(n.Name, nic.Name), nic.UUID, "Node", n.Name, "NetIf", nic.Name),
+	}, nil
 }
 
 func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -186,15 +211,21 @@ func removeInterface(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	old, ok := n.Interface(r.Param("netinterface"))
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.InterfaceName(n.Name, r.Param("netinterface")), "Node", n.Name)}, nil
+		return []v1.ApiCallRc{
+			apicall.Missing(describe.InterfaceName(n.Name, r.Param("netinterface")), "Node", n.Name),
+		}, nil
 	}
 	if p := n.Props["PrefNic"]; strings.EqualFold(p, old.Name) {
 		return nil, apierror.New(v1.FailInUse, "Net interface '%s' of node '%s' is in use.", old.Name, n.Name).
 			Because("the node's property PrefNic refers to it").Fix("Change or delete the property first.")
 	}
 	next := *n
-	next.Interfaces = slices.DeleteFunc(slices.Clone(n.Interfaces), func(i model.NetInterface) bool { return i.Name == old.Name })
-	out := []v1.ApiCallRc{apicall.Deleted(describe.InterfaceName(n.Name, old.Name), old.UUID, "Node", n.Name, "NetIf", old.Name)}
+	next.Interfaces = slices.DeleteFunc(slices.Clone(n.Interfaces), func(i model.NetInterface) bool {
+		return i.Name == old.Name
+	})
+	out := []v1.ApiCallRc{
+		apicall.Deleted(describe.InterfaceName(n.Name, old.Name), old.UUID, "Node", n.Name, "NetIf", old.Name),
+	}
 	if strings.EqualFold(n.Active, old.Name) {
 		next.Active = ""
 		for _, i := range next.Interfaces {

@@ -21,14 +21,55 @@ func Routes() []routes.Route {
 	return append([]routes.Route{
 		{Method: "GET", Path: "/nodes", Read: list},
 		{Method: "GET", Path: "/nodes/{node}", Read: get},
-		{Method: "POST", Path: "/nodes", Success: 201, Mask: v1.MaskNode | v1.MaskCreate, Body: routes.New[v1.Node], Write: create},
-		{Method: "POST", Path: "/nodes/ebs", Success: 201, Mask: v1.MaskNode | v1.MaskCreate, Body: routes.New[v1.NodeCreateEbs], Write: createEBS},
-		{Method: "PUT", Path: "/nodes/{node}", Mask: v1.MaskNode | v1.MaskModify, Body: routes.New[v1.NodeModify], Write: modify},
+		{
+			Method:  "POST",
+			Path:    "/nodes",
+			Success: 201,
+			Mask:    v1.MaskNode | v1.MaskCreate,
+			Body:    routes.New[v1.Node],
+			Write:   create,
+		},
+		{
+			Method:  "POST",
+			Path:    "/nodes/ebs",
+			Success: 201,
+			Mask:    v1.MaskNode | v1.MaskCreate,
+			Body:    routes.New[v1.NodeCreateEbs],
+			Write:   createEBS,
+		},
+		{
+			Method: "PUT",
+			Path:   "/nodes/{node}",
+			Mask:   v1.MaskNode | v1.MaskModify,
+			Body:   routes.New[v1.NodeModify],
+			Write:  modify,
+		},
 		{Method: "DELETE", Path: "/nodes/{node}", Mask: v1.MaskNode | v1.MaskDelete, Write: remove},
 		{Method: "DELETE", Path: "/nodes/{node}/lost", Mask: v1.MaskNode | v1.MaskDelete, Write: lost, NoWait: true},
-		{Method: "PUT", Path: "/nodes/{node}/restore", Mask: v1.MaskNode | v1.MaskModify, Body: routes.New[v1.NodeRestore], Optional: true, Write: restore},
-		{Method: "PUT", Path: "/nodes/{node}/evacuate", Mask: v1.MaskNode | v1.MaskModify, Body: routes.New[v1.NodeEvacuate], Optional: true, Write: evacuate},
-		{Method: "PUT", Path: "/nodes/{node}/adopt", Mask: v1.MaskNode | v1.MaskModify, Body: routes.New[v1.NodeAdopt], Optional: true, Write: adopt},
+		{
+			Method:   "PUT",
+			Path:     "/nodes/{node}/restore",
+			Mask:     v1.MaskNode | v1.MaskModify,
+			Body:     routes.New[v1.NodeRestore],
+			Optional: true,
+			Write:    restore,
+		},
+		{
+			Method:   "PUT",
+			Path:     "/nodes/{node}/evacuate",
+			Mask:     v1.MaskNode | v1.MaskModify,
+			Body:     routes.New[v1.NodeEvacuate],
+			Optional: true,
+			Write:    evacuate,
+		},
+		{
+			Method:   "PUT",
+			Path:     "/nodes/{node}/adopt",
+			Mask:     v1.MaskNode | v1.MaskModify,
+			Body:     routes.New[v1.NodeAdopt],
+			Optional: true,
+			Write:    adopt,
+		},
 		{Method: "PUT", Path: "/nodes/{node}/evict", Mask: v1.MaskNode | v1.MaskModify, Write: evict, NoWait: true},
 		{Method: "GET", Path: "/nodes/properties/info", Read: routes.Infos(prop.Node)},
 	}, interfaceRoutes()...)
@@ -69,7 +110,8 @@ func parseNodeType(s string) (model.NodeType, error) {
 		return model.NodeSatellite, nil
 	case "REMOTE_SPDK", "EBS_TARGET", "EBS_INIT":
 		return "", apierror.New(v1.FailInvalidNodeType, "Cannot set the node type to '%s'.", s).
-			Because("field 'type' names a special node").Fix("Use 'node create-remote-spdk-target' or 'node create-ebs-target'.")
+			Because("field 'type' names a special node").
+			Fix("Use 'node create-remote-spdk-target' or 'node create-ebs-target'.")
 	}
 	return "", apierror.New(v1.FailInvalidNodeType, "'%s' is not a valid node type.", s).
 		Because("field 'type' has an unknown value").Fix("Use Satellite, Combined, Controller or Auxiliary.")
@@ -102,7 +144,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if t.HasSatellite() && n.Active == "" {
-		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "No satellite connection for node '%s'.", in.Name).
+		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "No satellite connection for node '%s'.",
+			in.Name).
 			Because("field 'net_interfaces' has no entry with satellite_port and satellite_encryption_type").
 			Fix("Specify the address, the port (3366) and the encryption type (PLAIN) of the satellite.")
 	}
@@ -124,7 +167,12 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 // EnsureDisklessPool creates the default diskless storage pool on a node if it is missing.
 func EnsureDisklessPool(tx *model.Tx, n string) {
 	if _, ok := tx.Pools.Get(n, model.DefaultDisklessPool); !ok {
-		tx.PutPool(&model.Pool{Node: n, Name: model.DefaultDisklessPool, UUID: tx.NewUUID(), Kind: v1.ProviderKindDiskless})
+		tx.PutPool(&model.Pool{
+			Node: n,
+			Name: model.DefaultDisklessPool,
+			UUID: tx.NewUUID(),
+			Kind: v1.ProviderKindDiskless,
+		})
 	}
 }
 
@@ -145,10 +193,13 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	if next.Type.HasSatellite() && !n.Type.HasSatellite() && next.Active == "" {
-		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "Node '%s' cannot become a %s.", n.Name, strings.ToLower(in.NodeType)).
-			Because("it has no satellite connection").Fix("Set up a connection first with 'node interface modify --active'.")
+		return nil, apierror.New(v1.FailNoSatelliteConnectionDefined, "Node '%s' cannot become a %s.",
+			n.Name, strings.ToLower(in.NodeType)).
+			Because("it has no satellite connection").
+			Fix("Set up a connection first with 'node interface modify --active'.")
 	}
-	props, msgs, err := apicall.ModifyProps(prop.Node, render.NodeProps(n), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.Node, render.NodeProps(n), in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}

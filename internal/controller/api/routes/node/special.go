@@ -27,7 +27,8 @@ func createSPDK(tx *model.Tx, r *routes.Request, in *v1.Node) ([]v1.ApiCallRc, e
 	host, err := netip.ParseAddr(in.Props[keySPDKHost])
 	if err != nil {
 		return nil, apierror.New(v1.FailInvalidProp, "A node of type Remote_Spdk needs the address of its target.").
-			Because("property '%s' is missing or is not an IP address", keySPDKHost).Fix("Specify the IP address of the host that runs SPDK's HTTP proxy.")
+			Because("property '%s' is missing or is not an IP address", keySPDKHost).
+			Fix("Specify the IP address of the host that runs SPDK's HTTP proxy.")
 	}
 	n := &model.Node{Name: in.Name, UUID: tx.NewUUID(), Type: model.NodeRemoteSPDK}
 	if n.Props, _, err = apicall.ModifyProps(prop.Node, nil, in.Props, nil, nil); err != nil {
@@ -51,14 +52,26 @@ func createEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if _, ok := tx.PoolDefinitions.Get(ebsPool); !ok {
 		tx.PutPoolDefinition(&model.PoolDefinition{Name: ebsPool, UUID: tx.NewUUID()})
 	}
-	tx.PutPool(&model.Pool{Node: in.Name, Name: ebsPool, UUID: tx.NewUUID(), Kind: v1.ProviderKindEbsTarget, Props: map[string]string{model.KeyPoolBacking: remote.Name}})
+	tx.PutPool(&model.Pool{
+		Node:  in.Name,
+		Name:  ebsPool,
+		UUID:  tx.NewUUID(),
+		Kind:  v1.ProviderKindEbsTarget,
+		Props: map[string]string{model.KeyPoolBacking: remote.Name},
+	})
 	r.AwaitPools = append(r.AwaitPools, [2]string{in.Name, ebsPool})
 	return out, nil
 }
 
 func putSpecial(tx *model.Tx, r *routes.Request, n *model.Node, address string) []v1.ApiCallRc {
 	n.Active = "default"
-	n.Interfaces = []model.NetInterface{{UUID: tx.NewUUID(), Name: n.Active, Address: address, Port: nominalPort, Encryption: "PLAIN"}}
+	n.Interfaces = []model.NetInterface{{
+		UUID:       tx.NewUUID(),
+		Name:       n.Active,
+		Address:    address,
+		Port:       nominalPort,
+		Encryption: "PLAIN",
+	}}
 	tx.PutNode(n)
 	r.AwaitNodes = append(r.AwaitNodes, n.Name)
 	return []v1.ApiCallRc{apicall.Created(describe.NodeName(n.Name), n.UUID, "Node", n.Name)}

@@ -30,13 +30,16 @@ func putLinstor(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	if (in.Token != "" || next.Token != "") && isInsecure(next.Endpoint) {
 		return nil, apierror.New(v1.FailInvalidBackupConfig, "Cannot send the token to '%s'.", next.Endpoint).
-			Because("field 'url' does not use https, so the token could be intercepted").Fix("Use an address such as https://controller.example.com:3371.")
+			Because("field 'url' does not use https, so the token could be intercepted").
+			Fix("Use an address such as https://controller.example.com:3371.")
 	}
 	if in.Fingerprint != "" {
 		sum, ok := certs.ParseFingerprint(in.Fingerprint)
 		if !ok {
-			return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid certificate fingerprint.", in.Fingerprint).
-				Because("field 'fingerprint' must be a SHA-256 hash of 64 hexadecimal digits, optionally separated by colons").Fix("'openssl x509 -noout -fingerprint -sha256' prints it.")
+			return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid certificate fingerprint.",
+				in.Fingerprint).
+				Because("field 'fingerprint' must be a SHA-256 hash of 64 hexadecimal digits, " +
+					"optionally separated by colons").Fix("'openssl x509 -noout -fingerprint -sha256' prints it.")
 		}
 		next.Fingerprint = sum
 	} else if in.URL != "" || isFirstToken(next, in) {
@@ -53,9 +56,13 @@ func putLinstor(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	if isInsecure(next.Endpoint) {
-		notes = append(notes, v1.ApiCallRc{RetCode: v1.MaskWarn, Message: "Other hosts on the network can read the data that is sent to '" + next.Endpoint + "'.",
-			Cause: "The address does not use https, and unencrypted volumes are sent in plain text.", Correction: "Use an address such as https://controller.example.com:3371.",
-			ObjRefs: map[string]string{"Remote": next.Name}})
+		notes = append(notes, v1.ApiCallRc{
+			RetCode:    v1.MaskWarn,
+			Message:    "Other hosts on the network can read the data that is sent to '" + next.Endpoint + "'.",
+			Cause:      "The address does not use https, and unencrypted volumes are sent in plain text.",
+			Correction: "Use an address such as https://controller.example.com:3371.",
+			ObjRefs:    map[string]string{"Remote": next.Name},
+		})
 	}
 	return append(putRemote(tx, next, created), notes...), nil
 }
@@ -73,18 +80,30 @@ func applyProbeResult(next *model.Remote, in *v1.LinstorRemote, other *routes.Ot
 		return nil, nil
 	}
 	if other.UntrustedFingerprint != "" {
-		return []v1.ApiCallRc{{RetCode: v1.MaskWarn, Message: "The token was not sent to the other cluster.",
-			Cause:      "Its certificate is not signed by a trusted CA. The SHA-256 fingerprint is " + other.UntrustedFingerprint,
-			Correction: "Compare it with the fingerprint of that cluster's certificate. If they match, use 'remote modify linstor " + next.Name + " --fingerprint " + other.UntrustedFingerprint + "'.",
-			ObjRefs:    map[string]string{"Remote": next.Name}}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.MaskWarn,
+			Message: "The token was not sent to the other cluster.",
+			Cause: "Its certificate is not signed by a trusted CA. The SHA-256 fingerprint is " +
+				other.UntrustedFingerprint,
+			Correction: "Compare it with the fingerprint of that cluster's certificate. If they match, " +
+				"use 'remote modify linstor " + next.Name + " --fingerprint " + other.UntrustedFingerprint + "'.",
+			ObjRefs: map[string]string{"Remote": next.Name},
+		}}, nil
 	}
 	if other.Err != nil {
-		return []v1.ApiCallRc{{RetCode: v1.MaskWarn, Message: "The other cluster did not report its identity.", Cause: other.Err.Error(),
-			Correction: "Check its address and token. Once it responds, retry with 'remote modify linstor " + next.Name + "'.", ObjRefs: map[string]string{"Remote": next.Name}}}, nil
+		return []v1.ApiCallRc{{
+			RetCode: v1.MaskWarn,
+			Message: "The other cluster did not report its identity.",
+			Cause:   other.Err.Error(),
+			Correction: "Check its address and token. Once it responds, retry with 'remote modify linstor " +
+				next.Name + "'.",
+			ObjRefs: map[string]string{"Remote": next.Name},
+		}}, nil
 	}
 	if in.ClusterID != "" && in.ClusterID != other.ID {
 		return nil, apierror.New(v1.FailInvalidBackupConfig, "'%s' is a different cluster.", next.Endpoint).
-			Because("field 'cluster_id' is '%s', but the controller at that address reports '%s'", in.ClusterID, other.ID).Fix("Omit the cluster ID, or correct the address.")
+			Because("field 'cluster_id' is '%s', but the controller at that address reports '%s'",
+				in.ClusterID, other.ID).Fix("Omit the cluster ID, or correct the address.")
 	}
 	next.Cluster, next.Fingerprint, next.Holdfast = other.ID, other.Fingerprint, other.Holdfast
 	return nil, nil
@@ -115,7 +134,10 @@ func clusterToProbe(w *model.World, r *routes.Request) (*routes.OtherCluster, er
 	address, err := controllerURL(cmp.Or(in.URL, out.URL))
 	out.URL, out.Token = address, cmp.Or(in.Token, out.Token)
 	exposesToken := out.Token != "" && isInsecure(out.URL)
-	if err != nil || exposesToken || IsLocal(w, &model.Remote{Endpoint: address, Cluster: cmp.Or(in.ClusterID, out.ID)}) {
+	if err != nil || exposesToken || IsLocal(w, &model.Remote{
+		Endpoint: address,
+		Cluster:  cmp.Or(in.ClusterID, out.ID),
+	}) {
 		return nil, nil
 	}
 	return out, nil
@@ -156,7 +178,7 @@ func isInsecure(address string) bool {
 
 func isLoopback(u *url.URL) bool {
 	ip, err := netip.ParseAddr(u.Hostname())
-	return u.Hostname() == "localhost" || err == nil && ip.IsLoopback()
+	return u.Hostname() == "localhost" || (err == nil && ip.IsLoopback())
 }
 
 // IsLocal reports whether a remote refers to this cluster, in which case it needs neither a network
@@ -178,7 +200,8 @@ func controllerURL(s string) (string, error) {
 	u, err := url.Parse(full)
 	if err != nil || !isBaseURL(u) {
 		return "", apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid controller address.", s).
-			Because("field 'url' must be a host name, or a URL with http or https and without a path").Fix("Use an address such as https://controller.example.com:3371.")
+			Because("field 'url' must be a host name, or a URL with http or https and without a path").
+			Fix("Use an address such as https://controller.example.com:3371.")
 	}
 	if u.Port() == "" {
 		u.Host += map[string]string{"http": ":3370", "https": ":3371"}[u.Scheme]

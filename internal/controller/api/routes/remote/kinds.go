@@ -22,7 +22,8 @@ type field struct {
 func setFields(required bool, fields ...field) error {
 	for _, f := range fields {
 		if f.value == "" && required {
-			return apierror.New(v1.FailInvalidBackupConfig, "Cannot create the remote.").Because("field '%s' is missing or empty", f.name).Fix("Specify the field.")
+			return apierror.New(v1.FailInvalidBackupConfig, "Cannot create the remote.").
+				Because("field '%s' is missing or empty", f.name).Fix("Specify the field.")
 		}
 		*f.to = cmp.Or(f.value, *f.to)
 	}
@@ -36,9 +37,11 @@ func masterKey(w *model.World) (masterkey.Key, error) {
 	}
 	f := apierror.New(v1.FailNotFoundCryptKey, "The credentials of remotes require the cluster's master passphrase.")
 	if w.Crypt() == nil {
-		return masterkey.Key{}, f.Because("no master passphrase has been set, and credentials are only stored encrypted").Fix("Set one with 'encryption create-passphrase'.")
+		return masterkey.Key{}, f.Because("no master passphrase has been set, " +
+			"and credentials are only stored encrypted").Fix("Set one with 'encryption create-passphrase'.")
 	}
-	return masterkey.Key{}, f.Because("it has not been entered since the controller started").Fix("Enter it with 'encryption enter-passphrase'.")
+	return masterkey.Key{}, f.Because("it has not been entered since the controller started").
+		Fix("Enter it with 'encryption enter-passphrase'.")
 }
 
 // setSecrets encrypts and stores each non-empty secret. The other secrets are unchanged.
@@ -64,7 +67,8 @@ func putS3(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = setFields(created, field{"endpoint", in.Endpoint, &next.Endpoint}, field{"bucket", in.Bucket, &next.Bucket}, field{"region", in.Region, &next.Region})
+	err = setFields(created, field{"endpoint", in.Endpoint, &next.Endpoint}, field{"bucket", in.Bucket, &next.Bucket},
+		field{"region", in.Region, &next.Region})
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +78,8 @@ func putS3(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next.CA = *cmp.Or(in.CACertificate, &next.CA)
 	next.PathStyle = next.PathStyle || in.UsePathStyle
 	var access, secret string
-	if err := setFields(created, field{"access_key", in.AccessKey, &access}, field{"secret_key", in.SecretKey, &secret}); err != nil {
+	if err := setFields(created, field{"access_key", in.AccessKey, &access},
+		field{"secret_key", in.SecretKey, &secret}); err != nil {
 		return nil, err
 	}
 	if err := setSecrets(tx, field{"", access, &next.AccessKey}, field{"", secret, &next.SecretKey}); err != nil {
@@ -99,7 +104,8 @@ func bucketToProbe(w *model.World, r *routes.Request) (*link.Remote, error) {
 	} else if _, exists := w.Remotes.Get(in.RemoteName); exists || in.RemoteName == "" {
 		return nil, nil
 	}
-	for _, f := range []field{{"", in.Endpoint, &out.Endpoint}, {"", in.Bucket, &out.Bucket}, {"", in.Region, &out.Region}, {"", in.AccessKey, &out.AccessKey}, {"", in.SecretKey, &out.SecretKey}} {
+	for _, f := range []field{{"", in.Endpoint, &out.Endpoint}, {"", in.Bucket, &out.Bucket},
+		{"", in.Region, &out.Region}, {"", in.AccessKey, &out.AccessKey}, {"", in.SecretKey, &out.SecretKey}} {
 		if *f.to = cmp.Or(f.value, *f.to); *f.to == "" {
 			return nil, nil
 		}
@@ -122,7 +128,8 @@ func Open(w *model.World, r *model.Remote) (link.Remote, error) {
 	out := link.Remote{Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, PathStyle: r.PathStyle, CA: r.CA}
 	for _, s := range []field{{"", r.AccessKey, &out.AccessKey}, {"", r.SecretKey, &out.SecretKey}} {
 		if *s.to, err = k.Decrypt(s.value); err != nil {
-			return link.Remote{}, apierror.New(v1.FailCryptInit, "Cannot decrypt the keys of remote '%s'.", r.Name).Because("%v", err).
+			return link.Remote{}, apierror.New(v1.FailCryptInit, "Cannot decrypt the keys of remote '%s'.", r.Name).
+				Because("%v", err).
 				Fix("Set them again with 'remote modify s3 %s'.", r.Name).Ref("Remote", r.Name).Wrap(err)
 		}
 	}
@@ -144,7 +151,8 @@ func putEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next.Region = cmp.Or(in.Region, next.Region)
 	next.Endpoint = cmp.Or(in.Endpoint, next.Endpoint, "https://ec2."+next.Region+".amazonaws.com")
 	var access, secret string
-	if err := setFields(created, field{"access_key", in.AccessKey, &access}, field{"secret_key", in.SecretKey, &secret}); err != nil {
+	if err := setFields(created, field{"access_key", in.AccessKey, &access},
+		field{"secret_key", in.SecretKey, &secret}); err != nil {
 		return nil, err
 	}
 	if err := setSecrets(tx, field{"", access, &next.AccessKey}, field{"", secret, &next.SecretKey}); err != nil {
@@ -159,7 +167,8 @@ func putEBS(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 // ebsPools returns the storage pools whose volumes are on an EBS remote.
 func ebsPools(w *model.World, name string) (out []*model.Pool) {
 	for p := range w.Pools.All {
-		if (p.Kind == v1.ProviderKindEbsInit || p.Kind == v1.ProviderKindEbsTarget) && model.Key(p.Props[model.KeyPoolBacking]) == model.Key(name) {
+		if (p.Kind == v1.ProviderKindEbsInit || p.Kind == v1.ProviderKindEbsTarget) &&
+			model.Key(p.Props[model.KeyPoolBacking]) == model.Key(name) {
 			out = append(out, p)
 		}
 	}

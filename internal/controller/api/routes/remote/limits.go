@@ -19,7 +19,8 @@ func setLimit(field string, given, to *int32) error {
 		return nil
 	}
 	if *given < 0 {
-		return apierror.New(v1.FailInvalidBackupConfig, "%d is not a valid limit for a remote.", *given).Because("field '%s' is negative", field).Fix("Specify a positive number, or 0 for no limit.")
+		return apierror.New(v1.FailInvalidBackupConfig, "%d is not a valid limit for a remote.", *given).
+			Because("field '%s' is negative", field).Fix("Specify a positive number, or 0 for no limit.")
 	}
 	*to = *given
 	return nil

@@ -22,15 +22,73 @@ func Routes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: "/remotes", Read: list},
 		{Method: "DELETE", Path: "/remotes", Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{Method: "GET", Path: "/remotes/s3", Read: func(w *model.World, _ *routes.Request) (any, error) { return renderAll(w).S3Remotes, nil }},
-		{Method: "POST", Path: "/remotes/s3", Mask: create, Body: routes.New[v1.S3Remote], ProbeRemote: bucketToProbe, Write: putS3, NoWait: true},
-		{Method: "PUT", Path: "/remotes/s3/{remote}", Mask: modify, Body: routes.New[v1.S3Remote], ProbeRemote: bucketToProbe, Write: putS3, NoWait: true},
-		{Method: "GET", Path: "/remotes/linstor", Read: func(w *model.World, _ *routes.Request) (any, error) { return renderAll(w).LinstorRemotes, nil }},
-		{Method: "POST", Path: "/remotes/linstor", Mask: create, Body: routes.New[v1.LinstorRemote], ProbeCluster: clusterToProbe, Write: putLinstor, NoWait: true},
-		{Method: "PUT", Path: "/remotes/linstor/{remote}", Mask: modify, Body: routes.New[v1.LinstorRemote], ProbeCluster: clusterToProbe, Write: putLinstor, NoWait: true},
-		{Method: "GET", Path: "/remotes/ebs", Read: func(w *model.World, _ *routes.Request) (any, error) { return renderAll(w).EbsRemotes, nil }},
-		{Method: "POST", Path: "/remotes/ebs", Mask: create, Body: routes.New[v1.EbsRemote], Write: putEBS, NoWait: true},
-		{Method: "PUT", Path: "/remotes/ebs/{remote}", Mask: modify, Body: routes.New[v1.EbsRemote], Write: putEBS, NoWait: true},
+		{
+			Method: "GET",
+			Path:   "/remotes/s3",
+			Read:   func(w *model.World, _ *routes.Request) (any, error) { return renderAll(w).S3Remotes, nil },
+		},
+		{
+			Method:      "POST",
+			Path:        "/remotes/s3",
+			Mask:        create,
+			Body:        routes.New[v1.S3Remote],
+			ProbeRemote: bucketToProbe,
+			Write:       putS3,
+			NoWait:      true,
+		},
+		{
+			Method:      "PUT",
+			Path:        "/remotes/s3/{remote}",
+			Mask:        modify,
+			Body:        routes.New[v1.S3Remote],
+			ProbeRemote: bucketToProbe,
+			Write:       putS3,
+			NoWait:      true,
+		},
+		{
+			Method: "GET",
+			Path:   "/remotes/linstor",
+			Read:   func(w *model.World, _ *routes.Request) (any, error) { return renderAll(w).LinstorRemotes, nil },
+		},
+		{
+			Method:       "POST",
+			Path:         "/remotes/linstor",
+			Mask:         create,
+			Body:         routes.New[v1.LinstorRemote],
+			ProbeCluster: clusterToProbe,
+			Write:        putLinstor,
+			NoWait:       true,
+		},
+		{
+			Method:       "PUT",
+			Path:         "/remotes/linstor/{remote}",
+			Mask:         modify,
+			Body:         routes.New[v1.LinstorRemote],
+			ProbeCluster: clusterToProbe,
+			Write:        putLinstor,
+			NoWait:       true,
+		},
+		{
+			Method: "GET",
+			Path:   "/remotes/ebs",
+			Read:   func(w *model.World, _ *routes.Request) (any, error) { return renderAll(w).EbsRemotes, nil },
+		},
+		{
+			Method: "POST",
+			Path:   "/remotes/ebs",
+			Mask:   create,
+			Body:   routes.New[v1.EbsRemote],
+			Write:  putEBS,
+			NoWait: true,
+		},
+		{
+			Method: "PUT",
+			Path:   "/remotes/ebs/{remote}",
+			Mask:   modify,
+			Body:   routes.New[v1.EbsRemote],
+			Write:  putEBS,
+			NoWait: true,
+		},
 	}
 }
 
@@ -43,12 +101,30 @@ func renderAll(w *model.World) v1.RemoteList {
 	for r := range w.Remotes.All {
 		switch r.Kind {
 		case model.RemoteS3:
-			out.S3Remotes = append(out.S3Remotes, v1.S3Remote{RemoteName: r.Name, Endpoint: r.Endpoint, Bucket: r.Bucket, Region: r.Region, UsePathStyle: r.PathStyle,
-				CACertificate: ifSet(r.CA), RemoteLimits: limitsOf(r)})
+			out.S3Remotes = append(out.S3Remotes, v1.S3Remote{
+				RemoteName:    r.Name,
+				Endpoint:      r.Endpoint,
+				Bucket:        r.Bucket,
+				Region:        r.Region,
+				UsePathStyle:  r.PathStyle,
+				CACertificate: ifSet(r.CA),
+				RemoteLimits:  limitsOf(r),
+			})
 		case model.RemoteLinstor:
-			out.LinstorRemotes = append(out.LinstorRemotes, v1.LinstorRemote{RemoteName: r.Name, URL: r.Endpoint, ClusterID: r.Cluster, Fingerprint: r.Fingerprint, RemoteLimits: limitsOf(r)})
+			out.LinstorRemotes = append(out.LinstorRemotes, v1.LinstorRemote{
+				RemoteName:   r.Name,
+				URL:          r.Endpoint,
+				ClusterID:    r.Cluster,
+				Fingerprint:  r.Fingerprint,
+				RemoteLimits: limitsOf(r),
+			})
 		case model.RemoteEBS:
-			out.EbsRemotes = append(out.EbsRemotes, v1.EbsRemote{RemoteName: r.Name, Endpoint: r.Endpoint, Region: r.Region, AvailabilityZone: r.Zone})
+			out.EbsRemotes = append(out.EbsRemotes, v1.EbsRemote{
+				RemoteName:       r.Name,
+				Endpoint:         r.Endpoint,
+				Region:           r.Region,
+				AvailabilityZone: r.Zone,
+			})
 		}
 	}
 	return out
@@ -64,26 +140,31 @@ func Find(w *model.World, n string, kind model.RemoteKind) (*model.Remote, error
 	}
 	if !ok {
 		// Clients recognize an unknown remote by this exact code.
-		return nil, apierror.New(v1.FailInvalidRemoteName, "Remote '%s' not found.", n).Because("no remote has that name").
+		return nil, apierror.New(v1.FailInvalidRemoteName, "Remote '%s' not found.", n).
+			Because("no remote has that name").
 			Fix("See 'remote list', or create it with 'remote create'.").Ref("Remote", n)
 	}
 	if kind != "" && r.Kind != kind {
 		return nil, apierror.New(v1.FailInvalidRemoteName, "Remote '%s' cannot be used for this operation.", r.Name).
-			Because("its kind is %s, but kind %s is required", r.Kind, kind).Fix("See 'remote list'.").Ref("Remote", r.Name)
+			Because("its kind is %s, but kind %s is required", r.Kind, kind).
+			Fix("See 'remote list'.").Ref("Remote", r.Name)
 	}
 	return r, nil
 }
 
 // prepareRemote returns a modifiable copy of the remote that a request changes, or a new remote, and reports
 // whether it is new.
-func prepareRemote(tx *model.Tx, r *routes.Request, newName string, kind model.RemoteKind) (*model.Remote, bool, error) {
+func prepareRemote(
+	tx *model.Tx, r *routes.Request, newName string, kind model.RemoteKind,
+) (*model.Remote, bool, error) {
 	if old := r.Param("remote"); old != "" {
 		existing, err := Find(tx.World, old, kind)
 		if err != nil {
 			return nil, false, err
 		}
 		if existing.Name == model.LocalRemote {
-			return nil, false, apierror.New(v1.FailInvalidRemoteName, "Remote '%s' cannot be changed.", old).Because("it refers to this cluster").Fix("Create a remote with 'remote create linstor'.")
+			return nil, false, apierror.New(v1.FailInvalidRemoteName, "Remote '%s' cannot be changed.", old).
+				Because("it refers to this cluster").Fix("Create a remote with 'remote create linstor'.")
 		}
 		next := *existing
 		return &next, false, nil
@@ -92,7 +173,8 @@ func prepareRemote(tx *model.Tx, r *routes.Request, newName string, kind model.R
 		return nil, false, f
 	}
 	if _, exists := tx.Remotes.Get(newName); exists {
-		return nil, false, apicall.Exists(v1.FailExistsRemote, DisplayName(newName)).Fix("Use another name, or change it with 'remote modify'.").Ref("Remote", newName)
+		return nil, false, apicall.Exists(v1.FailExistsRemote, DisplayName(newName)).
+			Fix("Use another name, or change it with 'remote modify'.").Ref("Remote", newName)
 	}
 	return &model.Remote{Name: newName, UUID: tx.NewUUID(), Kind: kind, Created: tx.Now}, true, nil
 }
@@ -117,7 +199,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return []v1.ApiCallRc{apicall.Missing(DisplayName(n), "Remote", n)}, nil
 	}
 	for _, p := range ebsPools(tx.World, n) {
-		return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).Because("it contains the volumes of storage pool '%s' on node '%s'", p.Name, p.Node).
+		return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).
+			Because("it contains the volumes of storage pool '%s' on node '%s'", p.Name, p.Node).
 			Fix("Delete the storage pool first.").Ref("Remote", old.Name)
 	}
 	for _, t := range slices.Collect(tx.Transfers.All) {
@@ -125,12 +208,17 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			continue
 		}
 		if t.Phase == model.TransferCleaning {
-			return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).Because("the leftovers of a %s of resource '%s' are still being removed", routes.TransferKindName(t.Kind), t.Definition).
-				Fix("Repeat the command later. If the remote does not respond, the cleanup is abandoned after ten minutes.").Ref("Remote", old.Name)
+			return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).
+				Because("the leftovers of a %s of resource '%s' are still being removed",
+					routes.TransferKindName(t.Kind), t.Definition).
+				Fix("Repeat the command later. If the remote does not respond, "+
+					"the cleanup is abandoned after ten minutes.").Ref("Remote", old.Name)
 		}
 		if t.Active() {
-			return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).Because("a %s of resource '%s' is in progress", routes.TransferKindName(t.Kind), t.Definition).
-				Fix("Repeat the command when it has finished, or abort it with 'backup abort %s %s'.", old.Name, t.Definition).Ref("Remote", old.Name)
+			return nil, apierror.New(v1.FailInUse, "Cannot delete remote '%s'.", old.Name).
+				Because("a %s of resource '%s' is in progress", routes.TransferKindName(t.Kind), t.Definition).
+				Fix("Repeat the command when it has finished, or abort it with 'backup abort %s %s'.",
+					old.Name, t.Definition).Ref("Remote", old.Name)
 		}
 		tx.DeleteTransfer(t)
 	}

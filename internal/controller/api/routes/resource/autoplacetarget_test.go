@@ -15,7 +15,10 @@ import (
 func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 	const target, rd = "AutoplaceTarget", "/v1/resource-definitions/"
 	excluded := map[string]string{target: "false"}
-	for name, object := range map[string][2]string{"node": {"PUT", "/v1/nodes/n3"}, "controller": {"POST", "/v1/controller/properties"}} {
+	for name, object := range map[string][2]string{
+		"node":       {"PUT", "/v1/nodes/n3"},
+		"controller": {"POST", "/v1/controller/properties"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.WithDRBD(t, 3)
@@ -27,13 +30,17 @@ func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 				c.DefineResource("vote", nil)
 				c.DefineResource("first", noTiebreaker)
 				for _, r := range []string{"none", "vote"} {
-					c.Must("POST", rd+r+"/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool"), clustertest.OnPool("n2", "pool")})
+					c.Must("POST", rd+r+"/resources",
+						[]v1.ResourceCreate{clustertest.OnPool("n1", "pool"), clustertest.OnPool("n2", "pool")})
 				}
 				c.AwaitDisks("vote", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "Diskless"})
 				c.AwaitDisks("none", map[string]string{"n1": "UpToDate", "n2": "UpToDate"})
 				c.Must(object[0], object[1], v1.NodeModify{OverrideProps: excluded})
 				three := v1.FlexInt(3)
-				auto := v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three, NodeNameList: []string{"n1", "n2", "n3"}}}
+				auto := v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{
+					PlaceCount:   &three,
+					NodeNameList: []string{"n1", "n2", "n3"},
+				}}
 				for _, r := range []string{"none", "vote"} {
 					c.ExpectRejected("POST", rd+r+"/autoplace", auto, target)
 					c.Must("POST", rd+r+"/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true})
@@ -51,7 +58,8 @@ func TestExplicitNodeIgnoresAutoplaceTarget(t *testing.T) {
 			c.DefineResource("data", nil)
 			c.Must("POST", rd+"data/resources", []v1.ResourceCreate{clustertest.OnPool("n1", "pool")})
 			c.Must("PUT", "/v1/nodes/n3/storage-pools/pool", v1.StoragePoolDefinitionModify{OverrideProps: excluded})
-			c.ExpectRejected("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true}, target, "storage pool")
+			c.ExpectRejected("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true},
+				target, "storage pool")
 			_, resp := c.Call("POST", rd+"data/resources/n3/make-available", v1.ResourceMakeAvailable{Diskful: true})
 			if !strings.Contains(string(resp), "Autoplacer could not find diskful") {
 				t.Errorf("OpenNebula would not recognize this response: %s", resp)

@@ -54,8 +54,13 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return reuseReplica(tx, d, res, requested)
 	}
 	if model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful && hasDiskful(tx, d.Name) {
-		return replica.Add(tx, replica.Spec{Definition: d.Name, Node: r.Param("node"), Stack: stack, Diskless: model.DRBDDiskless,
-			DRBD: drbdalloc.Request{Ports: intPorts(in.DRBDTCPPorts)}})
+		return replica.Add(tx, replica.Spec{
+			Definition: d.Name,
+			Node:       r.Param("node"),
+			Stack:      stack,
+			Diskless:   model.DRBDDiskless,
+			DRBD:       drbdalloc.Request{Ports: intPorts(in.DRBDTCPPorts)},
+		})
 	}
 	if !model.HasLayer(stack, v1.LayerTypeDrbd) && !in.Diskful {
 		if f := checkDataReachable(tx, d, n.Name); f != nil {
@@ -65,7 +70,8 @@ func makeAvailable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, r.Param("node"), stack)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {
 		// OpenNebula's driver matches this text and then falls back to a diskless replica.
-		f.Message = "Autoplacer could not find diskful storage pool on node '" + n.Name + "' for resource '" + d.Name + "'."
+		f.Message = "Autoplacer could not find diskful storage pool on node '" + n.Name + "' for resource '" +
+			d.Name + "'."
 		f.Code = v1.FailNotFoundStoragePool
 		f.Because("%s", poolRejections(r, n.Name)).
 			Fix("Fix the cause, create a storage pool on the node, or make the resource available on another node.")
@@ -89,9 +95,12 @@ func checkDataReachable(tx *model.Tx, d *model.Definition, nodeName string) *api
 	if len(dataNodes) == 0 {
 		return nil
 	}
-	return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' cannot be made available on node '%s'.", d.Name, nodeName).
-		Because("its data is on %s and cannot be reached from another node without DRBD", strings.Join(dataNodes, ", ")).
-		Fix("Use the resource on a node that has its data. To create a new, empty replica, use 'resource create %s %s'.", nodeName, d.Name).Ref("RscDfn", d.Name).Ref("Node", nodeName)
+	return apierror.New(v1.FailInvalidLayerStack, "Resource '%s' cannot be made available on node '%s'.",
+		d.Name, nodeName).
+		Because("its data is on %s and cannot be reached from another node without DRBD",
+			strings.Join(dataNodes, ", ")).
+		Fix("Use the resource on a node that has its data. To create a new, empty replica, "+
+			"use 'resource create %s %s'.", nodeName, d.Name).Ref("RscDfn", d.Name).Ref("Node", nodeName)
 }
 
 // poolRejections returns the reasons why the placer rejected the storage pools of a node.
@@ -117,9 +126,12 @@ func hasDiskful(tx *model.Tx, definition string) bool {
 	return false
 }
 
-func reuseReplica(tx *model.Tx, d *model.Definition, res *model.Resource, requested []v1.LayerType) ([]v1.ApiCallRc, error) {
+func reuseReplica(
+	tx *model.Tx, d *model.Definition, res *model.Resource, requested []v1.LayerType,
+) ([]v1.ApiCallRc, error) {
 	if len(requested) > 0 && !slices.Equal(requested, res.Stack) {
-		return nil, apierror.New(v1.FailInvalidLayerStack, "Resource '%s' exists on node '%s' with a different layer stack.", d.Name, res.Node).
+		return nil, apierror.New(v1.FailInvalidLayerStack,
+			"Resource '%s' exists on node '%s' with a different layer stack.", d.Name, res.Node).
 			Because("it has %v, but %v was requested", res.Stack, requested).Fix("Omit the layer list.")
 	}
 	if res.Deleting != nil {
@@ -155,24 +167,35 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	inUse := ok && st.InUse != nil && *st.InUse
 	if inactive && inUse {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).
+			Ref("Node", res.Node)
 	}
 	if res.Inactive == inactive {
-		return []v1.ApiCallRc{apicall.Info(v1.InfoNoop, "The "+describe.ResourceName(d.Name, res.Node)+" is already in the requested state.")}, nil
+		return []v1.ApiCallRc{
+			apicall.Info(v1.InfoNoop,
+				"The "+describe.ResourceName(d.Name, res.Node)+" is already in the requested state."),
+		}, nil
 	}
 	if other := sharedpool.ActiveSibling(tx.World, res); other != nil && !inactive {
-		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed, "Cannot activate resource '%s' on node '%s'.", d.Name, res.Node).
-			Because("the same volumes are active on node '%s'", other.Node).Fix("Deactivate it on that node first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
+		return nil, apierror.New(v1.FailOnlyOneActResourcePerSharedStoragePoolAllowed,
+			"Cannot activate resource '%s' on node '%s'.", d.Name, res.Node).
+			Because("the same volumes are active on node '%s'", other.Node).
+			Fix("Deactivate it on that node first, or use 'resource make-available'.").Ref("RscDfn", d.Name)
 	}
 	if inactive && replica.IsDeletionBlocked(tx.World, res) {
 		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
-			Because("its deletion is waiting for another replica to receive its data, and an inactive replica cannot send data").
-			Fix("Restore the connection between its node and the nodes of the other replicas; the deletion then continues automatically. 'explain resource %s' shows what it is waiting for.", d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
+			Because("its deletion is waiting for another replica to receive its data, "+
+				"and an inactive replica cannot send data").
+			Fix("Restore the connection between its node and the nodes of the other replicas; "+
+				"the deletion then continues automatically. 'explain resource %s' shows what it is waiting for.",
+				d.Name).Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if dependents := replica.NodesNeedingVote(tx.World, res); inactive && len(dependents) > 0 {
 		return nil, apierror.New(v1.FailInUse, "Cannot deactivate resource '%s' on node '%s'.", d.Name, res.Node).
-			Because("another diskful replica is disconnected or its node is offline, and without this vote these nodes would lose quorum: %s", strings.Join(dependents, ", ")).
-			Fix("Bring the other diskful node online first, or use 'node lost' if it is permanently lost.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+			Because("another diskful replica is disconnected or its node is offline, "+
+				"and without this vote these nodes would lose quorum: %s", strings.Join(dependents, ", ")).
+			Fix("Bring the other diskful node online first, or use 'node lost' if it is permanently lost.").
+			Ref("RscDfn", d.Name).Ref("Node", res.Node)
 	}
 	if inactive && res.DRBD != nil {
 		warnLastUpToDate(tx, d, res)
@@ -180,19 +203,25 @@ func setInactive(tx *model.Tx, r *routes.Request, inactive bool) ([]v1.ApiCallRc
 	next := *res
 	next.Inactive = inactive
 	tx.PutResource(&next)
-	return []v1.ApiCallRc{apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
+	return []v1.ApiCallRc{
+		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
+	}, nil
 }
 
 // upgradeDiskless handles make-available for an existing diskless replica. It adds a disk if the request asks
 // for one, and otherwise turns a tiebreaker into a regular diskless replica. It reports whether it handled
 // the request.
-func upgradeDiskless(tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable) ([]v1.ApiCallRc, bool, error) {
+func upgradeDiskless(
+	tx *model.Tx, r *routes.Request, d *model.Definition, res *model.Resource, in *v1.ResourceMakeAvailable,
+) ([]v1.ApiCallRc, bool, error) {
 	if !isDisklessDRBD(res) || res.Inactive || len(in.LayerList) > 0 {
 		return nil, false, nil
 	}
 	switch {
 	case in.Diskful && replica.IsAddingDisk(res):
-		return []v1.ApiCallRc{noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already becoming diskful.")}, true, nil
+		return []v1.ApiCallRc{
+			noop(res, "The "+describe.ResourceName(d.Name, res.Node)+" is already becoming diskful."),
+		}, true, nil
 	case in.Diskful:
 		out, err := placement.PlaceOnNode(tx, &r.Placements, d.Name, res.Node, nil)
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotEnoughNodes {

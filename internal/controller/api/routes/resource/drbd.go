@@ -17,7 +17,11 @@ const maxPortCount = 8
 
 // drbdRequest extracts the DRBD settings for a new replica from a request.
 func drbdRequest(in *v1.ResourceCreate, stack []v1.LayerType) (drbdalloc.Request, error) {
-	out := drbdalloc.Request{Client: in.DRBDClient, PortCount: int(in.DRBDTCPPortCount), Ports: intPorts(in.DRBDTCPPorts)}
+	out := drbdalloc.Request{
+		Client:    in.DRBDClient,
+		PortCount: int(in.DRBDTCPPortCount),
+		Ports:     intPorts(in.DRBDTCPPorts),
+	}
 	if in.DRBDNodeID != nil {
 		id := int(*in.DRBDNodeID)
 		out.NodeID = &id
@@ -25,11 +29,14 @@ func drbdRequest(in *v1.ResourceCreate, stack []v1.LayerType) (drbdalloc.Request
 	hasDRBDFields := in.DRBDClient || out.NodeID != nil || len(out.Ports) > 0
 	switch {
 	case in.DRBDTCPPortCount < 0 || in.DRBDTCPPortCount > maxPortCount:
-		return out, apierror.New(v1.FailInvalidTCPPort, "%d is not a valid number of TCP ports for a resource.", in.DRBDTCPPortCount).
-			Because("field 'drbd_tcp_port_count' must be between 1 and %d", maxPortCount).Fix("Omit the field to use one port.")
+		return out, apierror.New(v1.FailInvalidTCPPort, "%d is not a valid number of TCP ports for a resource.",
+			in.DRBDTCPPortCount).
+			Because("field 'drbd_tcp_port_count' must be between 1 and %d", maxPortCount).
+			Fix("Omit the field to use one port.")
 	case hasDRBDFields && !model.HasLayer(stack, v1.LayerTypeDrbd):
 		return out, apierror.New(v1.FailInvalidLayerStack, "The resource has no DRBD layer.").
-			Because("fields 'drbd_client', 'drbd_node_id' and 'drbd_tcp_ports' require that layer, but the layer list is %v", stack).
+			Because("fields 'drbd_client', 'drbd_node_id' and 'drbd_tcp_ports' require that layer, "+
+				"but the layer list is %v", stack).
 			Fix("Omit these fields, or use a layer list with DRBD.")
 	}
 	return out, nil
@@ -62,13 +69,18 @@ func checkLastDisk(tx *model.Tx, d *model.Definition, res *model.Resource) error
 	}
 	if len(users) == 0 {
 		if len(res.Volumes) > 0 && d.Deleting == nil {
-			tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotFound | v1.MaskResource | v1.MaskDelete, Message: fmt.Sprintf("The last replica of resource '%s' is deleted together with its data.", d.Name),
-				Cause: "no other node has a diskful replica", ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node}})
+			tx.Note(v1.ApiCallRc{
+				RetCode: v1.WarnNotFound | v1.MaskResource | v1.MaskDelete,
+				Message: fmt.Sprintf("The last replica of resource '%s' is deleted together with its data.", d.Name),
+				Cause:   "no other node has a diskful replica",
+				ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node},
+			})
 		}
 		return nil
 	}
 	slices.Sort(users)
-	return apierror.New(v1.FailInUse, "The last diskful replica of resource '%s' is on node '%s' and cannot be deleted.", d.Name, res.Node).
+	return apierror.New(v1.FailInUse,
+		"The last diskful replica of resource '%s' is on node '%s' and cannot be deleted.", d.Name, res.Node).
 		Because("the diskless replicas on node %s access their data through it", strings.Join(users, ", ")).
 		Fix("Delete the diskless replicas first, or create another diskful replica.").
 		Detail("Deleting the %s would leave them without data.", describe.ResourceName(d.Name, res.Node)).

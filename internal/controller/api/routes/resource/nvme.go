@@ -20,8 +20,10 @@ func checkNVMeTarget(w *model.World, res *model.Resource) error {
 	if len(users) == 0 || res.Deleting != nil {
 		return nil
 	}
-	return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is the NVMe target of other nodes.", res.Definition, res.Node).
+	return apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is the NVMe target of other nodes.",
+		res.Definition, res.Node).
 		Because("its volumes are used by the initiators on %s", strings.Join(users, ", ")).
-		Fix("Delete the resource on those nodes first, or delete the entire resource definition with 'resource-definition delete %s'.", res.Definition).
+		Fix("Delete the resource on those nodes first, or delete the entire resource definition with "+
+			"'resource-definition delete %s'.", res.Definition).
 		Ref("RscDfn", res.Definition).Ref("Node", res.Node)
 }

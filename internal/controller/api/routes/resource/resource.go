@@ -29,14 +29,50 @@ func Routes() []routes.Route {
 	return append([]routes.Route{
 		{Method: "GET", Path: rsc, Read: list},
 		{Method: "GET", Path: rsc + "/{node}", Read: get},
-		{Method: "POST", Path: rsc, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[[]v1.ResourceCreate], Write: createMany},
-		{Method: "POST", Path: rsc + "/{node}", Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.ResourceCreate], Optional: true, Write: createOne},
-		{Method: "PUT", Path: rsc + "/{node}", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceModify], Write: modify},
+		{
+			Method:  "POST",
+			Path:    rsc,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[[]v1.ResourceCreate],
+			Write:   createMany,
+		},
+		{
+			Method:   "POST",
+			Path:     rsc + "/{node}",
+			Success:  201,
+			Mask:     mask | v1.MaskCreate,
+			Body:     routes.New[v1.ResourceCreate],
+			Optional: true,
+			Write:    createOne,
+		},
+		{
+			Method: "PUT",
+			Path:   rsc + "/{node}",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.ResourceModify],
+			Write:  modify,
+		},
 		{Method: "DELETE", Path: rsc + "/{node}", Mask: mask | v1.MaskDelete, Write: remove},
-		{Method: "POST", Path: rsc + "/{node}/make-available", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceMakeAvailable], Optional: true, Write: makeAvailable},
+		{
+			Method:   "POST",
+			Path:     rsc + "/{node}/make-available",
+			Mask:     mask | v1.MaskModify,
+			Body:     routes.New[v1.ResourceMakeAvailable],
+			Optional: true,
+			Write:    makeAvailable,
+		},
 		{Method: "POST", Path: rsc + "/{node}/activate", Mask: mask | v1.MaskModify, Write: activate},
 		{Method: "POST", Path: rsc + "/{node}/deactivate", Mask: mask | v1.MaskModify, Write: deactivate},
-		{Method: "POST", Path: path + "/autoplace", Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.AutoPlaceRequest], Optional: true, Write: autoplace},
+		{
+			Method:   "POST",
+			Path:     path + "/autoplace",
+			Success:  201,
+			Mask:     mask | v1.MaskCreate,
+			Body:     routes.New[v1.AutoPlaceRequest],
+			Optional: true,
+			Write:    autoplace,
+		},
 		{Method: "GET", Path: rsc + "/properties/info", Read: routes.Infos(prop.Resource)},
 	}, append(volumeRoutes(), toggleRoutes()...)...)
 }
@@ -62,7 +98,8 @@ func find(w *model.World, r *routes.Request) (*model.Definition, *model.Resource
 	if res, ok := w.Resources.Get(d.Name, n); ok {
 		return d, res, nil
 	}
-	return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
+	return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",
+		d.Name, "Node", n)
 }
 
 func get(w *model.World, r *routes.Request) (any, error) {
@@ -169,7 +206,8 @@ func parseDisklessFlags(flags []string, stack []v1.LayerType) (model.DisklessKin
 		case "INACTIVE", "EBS_INITIATOR":
 		default:
 			return out, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid flag for a new resource.", f).
-				Because("field 'resource.flags' has an unknown value").Fix("Use DISKLESS, DRBD_DISKLESS or NVME_INITIATOR, or omit the field.")
+				Because("field 'resource.flags' has an unknown value").
+				Fix("Use DISKLESS, DRBD_DISKLESS or NVME_INITIATOR, or omit the field.")
 		}
 	}
 	return out, nil
@@ -187,14 +225,16 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := apicall.ModifyProps(prop.Resource, res.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.Resource, res.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
 	next := *res
 	next.Props = props
 	tx.PutResource(&next)
-	return append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
+	return append(msgs, apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node",
+		res.Node)), nil
 }
 
 // remove marks a replica for deletion. The record is removed when its satellite reports that the replica is
@@ -203,28 +243,38 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
 	if err != nil {
 		if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundResourceDefinition {
-			return []v1.ApiCallRc{apicall.Missing(describe.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn", r.Param("resource"))}, nil
+			return []v1.ApiCallRc{
+				apicall.Missing(describe.ResourceName(r.Param("resource"), r.Param("node")), "RscDfn",
+					r.Param("resource")),
+			}, nil
 		}
 		return nil, err
 	}
 	res, ok := tx.Resources.Get(d.Name, r.Param("node"))
 	if !ok {
-		return []v1.ApiCallRc{apicall.Missing(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node", r.Param("node"))}, nil
+		return []v1.ApiCallRc{
+			apicall.Missing(describe.ResourceName(d.Name, r.Param("node")), "RscDfn", d.Name, "Node", r.Param("node")),
+		}, nil
 	}
 	st, ok := tx.ResourceStatus.Get(d.Name, res.Node)
 	inUse := ok && st.InUse != nil && *st.InUse
 	if inUse && tx.Online(res.Node) {
 		return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+			Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).
+			Ref("Node", res.Node)
 	}
 	if err := checkLastDisk(tx, d, res); err != nil {
 		return nil, err
 	}
 	if s := snapshotting.BlockingDeletion(tx.World, res); s != nil {
-		return nil, apierror.New(v1.FailExistsSnapshot, "Resource '%s' on node '%s' has snapshots and cannot be deleted.", d.Name, res.Node).
-			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete", s.Name, snapshotting.KeyDeleteStrategy).
-			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Alternatively, set %s on the resource definition to Dynamic, which keeps the volume under another name until the snapshot is deleted.",
-				res.Node, d.Name, s.Name, snapshotting.KeyDeleteStrategy).Ref("RscDfn", d.Name).Ref("Node", res.Node).Ref("Snapshot", s.Name)
+		return nil, apierror.New(v1.FailExistsSnapshot,
+			"Resource '%s' on node '%s' has snapshots and cannot be deleted.", d.Name, res.Node).
+			Because("snapshot '%s' is in a ZFS pool, where it depends on the volume, and property %s is Delete",
+				s.Name, snapshotting.KeyDeleteStrategy).
+			Fix("Delete it first: 'snapshot delete -n %s %s %s'. Alternatively, set %s on the resource definition to "+
+				"Dynamic, which keeps the volume under another name until the snapshot is deleted.",
+				res.Node, d.Name, s.Name, snapshotting.KeyDeleteStrategy).Ref("RscDfn", d.Name).Ref("Node", res.Node).
+			Ref("Snapshot", s.Name)
 	}
 	if err := checkNVMeTarget(tx.World, res); err != nil {
 		return nil, err
@@ -242,7 +292,9 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		replica.RetryDeletion(tx, res)
 		r.AwaitReplicas = append(r.AwaitReplicas, [2]string{d.Name, res.Node})
 	}
-	return append([]v1.ApiCallRc{apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, out...), nil
+	return append([]v1.ApiCallRc{
+		apicall.Deleted(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
+	}, out...), nil
 }
 
 func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -273,5 +325,6 @@ func autoplace(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if filter, err = placement.FilterFor(tx.World, d, &filter); err != nil {
 		return nil, err
 	}
-	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter), placement.SurplusNotice(tx, d.Name)), nil
+	return slices.Concat(rcs, warnings, placement.UnknownPoolWarnings(tx.World, &filter),
+		placement.SurplusNotice(tx, d.Name)), nil
 }

@@ -33,13 +33,17 @@ func createOnDiskless(tx *model.Tx, d *model.Definition, spec replica.Spec) ([]v
 	next := *res
 	next.Diskless = model.DRBDDiskless
 	tx.PutResource(&next)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: message, ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}}, true, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: message,
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID},
+	}}, true, nil
 }
 
 // updateAutoTiebreaker updates the automatic tiebreaker setting when a user deletes a replica. Deleting a
 // tiebreaker without keep_tiebreaker disables automatic tiebreakers. It reports whether the replica is kept.
 func updateAutoTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource, keep bool) ([]v1.ApiCallRc, bool) {
-	if !replica.IsReplicated(d) || !keep && res.Diskless != model.Tiebreaker {
+	if !replica.IsReplicated(d) || (!keep && res.Diskless != model.Tiebreaker) {
 		return nil, false
 	}
 	decision := drbd.DeleteTiebreaker(d.Name, res.Node, keep)
@@ -52,13 +56,20 @@ func updateAutoTiebreaker(tx *model.Tx, d *model.Definition, res *model.Resource
 		next := *d
 		next.Props = replica.WithProp(d.Props, replica.KeyTiebreaker, value)
 		tx.PutDefinition(&next)
-		out = append(out, v1.ApiCallRc{RetCode: v1.InfoPropSet | v1.MaskResourceDefinition | v1.MaskModify,
-			Message: "Property '" + replica.KeyTiebreaker + "' of resource definition '" + d.Name + "' is set to " + value + ".",
-			Cause:   decision.Reason, ObjRefs: map[string]string{"RscDfn": d.Name}})
+		out = append(out, v1.ApiCallRc{
+			RetCode: v1.InfoPropSet | v1.MaskResourceDefinition | v1.MaskModify,
+			Message: "Property '" + replica.KeyTiebreaker + "' of resource definition '" + d.Name + "' is set to " +
+				value + ".",
+			Cause:   decision.Reason,
+			ObjRefs: map[string]string{"RscDfn": d.Name},
+		})
 	}
 	if decision.Keep && res.Diskless == model.Tiebreaker {
-		return append(out, v1.ApiCallRc{RetCode: v1.InfoNoop, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is kept as a tiebreaker.",
-			ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node}}), true
+		return append(out, v1.ApiCallRc{
+			RetCode: v1.InfoNoop,
+			Message: "The " + describe.ResourceName(d.Name, res.Node) + " is kept as a tiebreaker.",
+			ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node},
+		}), true
 	}
 	return out, false
 }

@@ -18,7 +18,8 @@ import (
 func toggleRoutes() []routes.Route {
 	const td = path + "/resources/{node}/toggle-disk"
 	const mask = v1.MaskResource | v1.MaskModify
-	route := func(p string, body func() any, write func(*model.Tx, *routes.Request) ([]v1.ApiCallRc, error)) routes.Route {
+	route := func(p string, body func() any,
+		write func(*model.Tx, *routes.Request) ([]v1.ApiCallRc, error)) routes.Route {
 		return routes.Route{Method: "PUT", Path: p, Mask: mask, Body: body, Optional: true, Write: write}
 	}
 	body := routes.New[v1.ToggleDiskDiskful]
@@ -41,7 +42,11 @@ func toggleDisk(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	op := strings.ToUpper(in.Operation)
 	if op == "INTO_DRBD_DISKFUL" {
-		return intoDiskful(tx, r, replica.Disk{Pool: in.StoragePool, MigrateFrom: in.MigrateFrom, By: replica.ByUser}, in.LayerList)
+		return intoDiskful(tx, r, replica.Disk{
+			Pool:        in.StoragePool,
+			MigrateFrom: in.MigrateFrom,
+			By:          replica.ByUser,
+		}, in.LayerList)
 	}
 	d, res, err := findToggleable(tx.World, r)
 	if err != nil {
@@ -66,7 +71,11 @@ func toDiskful(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if in == nil {
 		in = &v1.ToggleDiskDiskful{}
 	}
-	return intoDiskful(tx, r, replica.Disk{Pool: r.Param("pool"), MigrateFrom: r.Param("from"), By: replica.ByUser}, in.LayerList)
+	return intoDiskful(tx, r, replica.Disk{
+		Pool:        r.Param("pool"),
+		MigrateFrom: r.Param("from"),
+		By:          replica.ByUser,
+	}, in.LayerList)
 }
 
 // intoDiskful adds a disk on the node in a request. For a migration, the node does not need an existing
@@ -83,7 +92,9 @@ func intoDiskful(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1
 }
 
 // migrateToNewReplica moves a disk to a node that has no replica yet.
-func migrateToNewReplica(tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
+func migrateToNewReplica(
+	tx *model.Tx, r *routes.Request, disk replica.Disk, layers []v1.LayerType,
+) ([]v1.ApiCallRc, error) {
 	d, err := resourcedefinition.Find(tx.World, r.Param("resource"))
 	if err != nil {
 		return nil, err
@@ -101,8 +112,13 @@ func migrateToNewReplica(tx *model.Tx, r *routes.Request, disk replica.Disk, lay
 	if err != nil {
 		return nil, err
 	}
-	out, err := placement.AddManually(tx, d, replica.Spec{Definition: d.Name, Node: r.Param("node"), Pool: disk.Pool, Stack: replica.Stack(tx.World, d, stack),
-		Props: map[string]string{replica.KeyDiskfulBy: disk.By, replica.KeyMigrateFrom: from}})
+	out, err := placement.AddManually(tx, d, replica.Spec{
+		Definition: d.Name,
+		Node:       r.Param("node"),
+		Pool:       disk.Pool,
+		Stack:      replica.Stack(tx.World, d, stack),
+		Props:      map[string]string{replica.KeyDiskfulBy: disk.By, replica.KeyMigrateFrom: from},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +127,8 @@ func migrateToNewReplica(tx *model.Tx, r *routes.Request, disk replica.Disk, lay
 }
 
 func migrationNotice(from string) string {
-	return "The replica on node '" + from + "' will be deleted once the new replica is up to date and the old replica is not in use."
+	return "The replica on node '" + from +
+		"' will be deleted once the new replica is up to date and the old replica is not in use."
 }
 
 func toDiskless(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -139,18 +156,23 @@ func checkToggle(d *model.Definition, res *model.Resource) error {
 	}
 	switch {
 	case !model.HasLayer(res.Stack, v1.LayerTypeDrbd):
-		return reject(v1.FailInvalidLayerStack, "its layer stack has no DRBD: without replication the data would be lost",
+		return reject(v1.FailInvalidLayerStack,
+			"its layer stack has no DRBD: without replication the data would be lost",
 			"Create another resource and copy the data.")
 	case d.Deleting != nil || res.Deleting != nil:
-		return reject(v1.FailInUse, "it is being deleted", "Create it again after the deletion, or cancel the deletion with 'resource make-available'.")
+		return reject(v1.FailInUse, "it is being deleted",
+			"Create it again after the deletion, or cancel the deletion with 'resource make-available'.")
 	case res.Inactive:
-		return reject(v1.FailInvalidResourceState, "it is inactive, so DRBD is not running", "Use 'resource activate' first.")
+		return reject(v1.FailInvalidResourceState, "it is inactive, so DRBD is not running",
+			"Use 'resource activate' first.")
 	}
 	return nil
 }
 
 // addDisk adds a disk to a replica, or cancels the removal of its disk.
-func addDisk(tx *model.Tx, d *model.Definition, res *model.Resource, disk replica.Disk, layers []v1.LayerType) ([]v1.ApiCallRc, error) {
+func addDisk(
+	tx *model.Tx, d *model.Definition, res *model.Resource, disk replica.Disk, layers []v1.LayerType,
+) ([]v1.ApiCallRc, error) {
 	stack, warnings, err := definition.CheckStack(layers)
 	if err != nil {
 		return nil, err
@@ -189,24 +211,34 @@ func checkSamePool(w *model.World, d *model.Definition, res *model.Resource, poo
 	}
 	p, ok := w.Pools.Get(res.Node, pool)
 	if !ok {
-		return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool).
-			Fix("The replica already has a disk, so omit the storage pool or specify the pool of that disk; 'storage-pool list -n %s' shows the pools of the node.", res.Node)
+		return apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node,
+			"StorPoolDfn", pool).
+			Fix("The replica already has a disk, so omit the storage pool or specify the pool of that disk; "+
+				"'storage-pool list -n %s' shows the pools of the node.", res.Node)
 	}
 	for _, v := range res.Volumes {
 		vd, defined := d.Volume(v.Number)
 		if !defined || vd.Deleting != nil || model.Key(v.Pool) == model.Key(p.Name) {
 			continue
 		}
-		return apierror.New(v1.FailInvalidStoragePoolName, "The disk of resource '%s' on node '%s' is not in storage pool '%s'.", d.Name, res.Node, p.Name).
-			Because("volume %d is in storage pool '%s', but the request specifies '%s'; a disk cannot be moved between the pools of a node", v.Number, v.Pool, p.Name).
-			Fix("Specify pool '%s' or no pool. To move the data, first remove the disk ('resource toggle-disk %s %s --diskless') while another replica is up to date, and then repeat the command.", v.Pool, res.Node, d.Name).
+		return apierror.New(v1.FailInvalidStoragePoolName,
+			"The disk of resource '%s' on node '%s' is not in storage pool '%s'.", d.Name, res.Node, p.Name).
+			Because("volume %d is in storage pool '%s', but the request specifies '%s'; "+
+				"a disk cannot be moved between the pools of a node", v.Number, v.Pool, p.Name).
+			Fix("Specify pool '%s' or no pool. To move the data, first remove the disk ('resource toggle-disk %s %s "+
+				"--diskless') while another replica is up to date, and then repeat the command.",
+				v.Pool, res.Node, d.Name).
 			Ref("RscDfn", d.Name).Ref("Node", res.Node).Ref("StorPoolDfn", p.Name)
 	}
 	return nil
 }
 
 func noop(res *model.Resource, message string) v1.ApiCallRc {
-	return v1.ApiCallRc{RetCode: v1.InfoNoop, Message: message, ObjRefs: map[string]string{"RscDfn": res.Definition, "Node": res.Node}}
+	return v1.ApiCallRc{
+		RetCode: v1.InfoNoop,
+		Message: message,
+		ObjRefs: map[string]string{"RscDfn": res.Definition, "Node": res.Node},
+	}
 }
 
 // migrationSource checks that the data can be moved away from a node and returns the node's name.
@@ -218,29 +250,39 @@ func migrationSource(w *model.World, d *model.Definition, target, from string) (
 	}
 	switch {
 	case !ok:
-		return "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, from), "RscDfn", d.Name, "Node", from)
+		return "", apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, from), "RscDfn", d.Name,
+			"Node", from)
 	case model.Key(src.Node) == model.Key(target):
-		return reject(v1.FailInvalidRequest, "it is also the target node", "Specify the node that currently has the disk.")
+		return reject(v1.FailInvalidRequest, "it is also the target node",
+			"Specify the node that currently has the disk.")
 	case !replica.HasActiveDisk(src):
-		return reject(v1.FailInvalidResourceState, "its replica has no disk, or is being removed", "See 'resource list -r "+d.Name+"' for the diskful nodes.")
+		return reject(v1.FailInvalidResourceState, "its replica has no disk, or is being removed",
+			"See 'resource list -r "+d.Name+"' for the diskful nodes.")
 	case replica.IsInUse(w, src):
-		return reject(v1.FailInUse, "its device is open", "Unmount it or stop the application that uses it, or start the application on another node.")
+		return reject(v1.FailInUse, "its device is open",
+			"Unmount it or stop the application that uses it, or start the application on another node.")
 	}
-	if other := replica.MigrationTarget(replica.Replicas(w, d.Name), src.Node); other != nil && model.Key(other.Node) != model.Key(target) {
-		return reject(v1.FailInUse, "it is already being migrated to node '%s'", "Wait for that migration, or cancel it by removing the disk on that node.", other.Node)
+	if other := replica.MigrationTarget(replica.Replicas(w, d.Name), src.Node); other != nil &&
+		model.Key(other.Node) != model.Key(target) {
+		return reject(v1.FailInUse, "it is already being migrated to node '%s'",
+			"Wait for that migration, or cancel it by removing the disk on that node.", other.Node)
 	}
 	return src.Node, nil
 }
 
 // removeDisk makes a replica diskless, or cancels the addition of its disk.
-func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool string, client bool) ([]v1.ApiCallRc, error) {
+func removeDisk(
+	tx *model.Tx, d *model.Definition, res *model.Resource, pool string, client bool,
+) ([]v1.ApiCallRc, error) {
 	if pool != "" {
 		p, ok := tx.Pools.Get(res.Node, pool)
 		if !ok {
-			return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node", res.Node, "StorPoolDfn", pool)
+			return nil, apicall.NotFound(v1.FailNotFoundStoragePool, describe.PoolName(res.Node, pool), "Node",
+				res.Node, "StorPoolDfn", pool)
 		}
 		if !p.Diskless() {
-			return nil, apierror.New(v1.FailInvalidStoragePoolName, "Storage pool '%s' on node '%s' is not a diskless pool.", p.Name, res.Node).
+			return nil, apierror.New(v1.FailInvalidStoragePoolName,
+				"Storage pool '%s' on node '%s' is not a diskless pool.", p.Name, res.Node).
 				Because("it is of kind %s", p.Kind).Fix("Specify a DISKLESS pool or no pool.").Ref("Node", res.Node)
 		}
 	}
@@ -252,8 +294,11 @@ func removeDisk(tx *model.Tx, d *model.Definition, res *model.Resource, pool str
 		return nil, err
 	}
 	setClient(tx, next, client)
-	done := v1.ApiCallRc{RetCode: v1.Modified, Message: "The " + describe.ResourceName(d.Name, res.Node) + " is becoming diskless.",
-		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID}}
+	done := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "The " + describe.ResourceName(d.Name, res.Node) + " is becoming diskless.",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node, "UUID": res.UUID},
+	}
 	if replica.OtherUpToDate(tx.World, d.Name, res.Node) == nil && replica.IsRemovingDisk(next) {
 		done.Details = "Its disk is kept until another replica is up to date."
 	}
@@ -272,7 +317,9 @@ func setDisklessRole(tx *model.Tx, d *model.Definition, res *model.Resource, cli
 	}
 	tx.PutResource(&next)
 	setClient(tx, &next, client)
-	return []v1.ApiCallRc{apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node)}, nil
+	return []v1.ApiCallRc{
+		apicall.Modified(describe.ResourceName(d.Name, res.Node), res.UUID, "RscDfn", d.Name, "Node", res.Node),
+	}, nil
 }
 
 func setClient(tx *model.Tx, res *model.Resource, client bool) {

@@ -60,7 +60,8 @@ func TestUnnamedPool(t *testing.T) {
 		"add a volume to an empty replica": {"pool", func(c *clustertest.Cluster) {
 			c.Must("DELETE", "/v1/resource-definitions/data/volume-definitions/0", nil)
 			c.Must("POST", rsc, on("n3", nil))
-			c.Must("POST", "/v1/resource-definitions/data/volume-definitions", v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
+			c.Must("POST", "/v1/resource-definitions/data/volume-definitions",
+				v1.VolumeDefinitionCreate{VolumeDefinition: &v1.VolumeDefinition{SizeKiB: 65536}})
 		}, "pool"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -68,7 +69,10 @@ func TestUnnamedPool(t *testing.T) {
 				c := clusterWithTwoPools(t)
 				defer c.Close()
 				if test.group != "" {
-					c.Must("PUT", "/v1/resource-groups/DfltRscGrp", v1.ResourceGroupModify{SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{test.group}}})
+					c.Must("PUT", "/v1/resource-groups/DfltRscGrp",
+						v1.ResourceGroupModify{
+							SelectFilter: &v1.AutoSelectFilter{StoragePoolList: []string{test.group}},
+						})
 				}
 				c.DefineResource("data", nil)
 				test.do(c)

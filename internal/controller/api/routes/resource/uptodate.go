@@ -20,21 +20,33 @@ func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) e
 	for vd, peers := range lastUpToDateVolumes(tx.World, d, res) {
 		switch {
 		case len(peers.inactive) > 0 && len(peers.behind)+len(peers.unknown) == 0:
-			return apierror.New(v1.FailInUse, "The only active replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.", vd.Number, d.Name, res.Node).
-				Because("the replica on node %s is inactive and is missing all writes since its deactivation", strings.Join(peers.inactive, ", ")).
-				Fix("Activate it first ('resource activate'), and wait until 'resource list -r %s' shows it as UpToDate. To discard the data, delete the resource definition.", d.Name).
+			return apierror.New(v1.FailInUse,
+				"The only active replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
+				vd.Number, d.Name, res.Node).
+				Because("the replica on node %s is inactive and is missing all writes since its deactivation",
+					strings.Join(peers.inactive, ", ")).
+				Fix("Activate it first ('resource activate'), and wait until 'resource list -r %s' shows it as "+
+					"UpToDate. To discard the data, delete the resource definition.", d.Name).
 				Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		case len(peers.behind) > 0:
-			return apierror.New(v1.FailInUse, "The only UpToDate replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.", vd.Number, d.Name, res.Node).
+			return apierror.New(v1.FailInUse,
+				"The only UpToDate replica of volume %d of resource '%s' is on node '%s' and cannot be deleted.",
+				vd.Number, d.Name, res.Node).
 				Because("the replica on node %s is not up to date yet", strings.Join(peers.behind, ", ")).
-				Fix("Wait until 'resource list -r %s' shows it as UpToDate. To discard the data, delete the resource definition, or delete that replica first.", d.Name).
+				Fix("Wait until 'resource list -r %s' shows it as UpToDate. To discard the data, "+
+					"delete the resource definition, or delete that replica first.", d.Name).
 				Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		case len(peers.unknown) > 0:
-			tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotConnected | v1.MaskResource | v1.MaskDelete,
-				Message:    fmt.Sprintf("The deletion is deferred: no other replica of volume %d of resource '%s' is known to be up to date.", vd.Number, d.Name),
-				Cause:      fmt.Sprintf("The replica on node %s is unreachable and may be missing recent writes.", strings.Join(peers.unknown, ", ")),
-				Correction: "Bring that node online, and the deletion continues automatically. Deleting that replica as well, or using 'node lost', discards the data.",
-				ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": res.Node}})
+			tx.Note(v1.ApiCallRc{
+				RetCode: v1.WarnNotConnected | v1.MaskResource | v1.MaskDelete,
+				Message: fmt.Sprintf("The deletion is deferred: no other replica of volume %d of resource '%s' is "+
+					"known to be up to date.", vd.Number, d.Name),
+				Cause: fmt.Sprintf("The replica on node %s is unreachable and may be missing recent writes.",
+					strings.Join(peers.unknown, ", ")),
+				Correction: "Bring that node online, and the deletion continues automatically. " +
+					"Deleting that replica as well, or using 'node lost', discards the data.",
+				ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node},
+			})
 		}
 	}
 	return nil
@@ -44,18 +56,25 @@ func checkLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) e
 func warnLastUpToDate(tx *model.Tx, d *model.Definition, res *model.Resource) {
 	for vd, peers := range lastUpToDateVolumes(tx.World, d, res) {
 		if stale := slices.Concat(peers.behind, peers.unknown, peers.inactive); len(stale) > 0 {
-			tx.Note(v1.ApiCallRc{RetCode: v1.WarnNotConnected | v1.MaskResource | v1.MaskModify,
-				Message:    fmt.Sprintf("The only replica of volume %d of resource '%s' that is known to be up to date is being deactivated.", vd.Number, d.Name),
-				Cause:      fmt.Sprintf("The replica on node %s may be missing recent writes, and could be used in the meantime.", strings.Join(stale, ", ")),
-				Correction: fmt.Sprintf("Activate the replica again ('resource activate %s %s') before the volume is used elsewhere.", res.Node, d.Name),
-				ObjRefs:    map[string]string{"RscDfn": d.Name, "Node": res.Node}})
+			tx.Note(v1.ApiCallRc{
+				RetCode: v1.WarnNotConnected | v1.MaskResource | v1.MaskModify,
+				Message: fmt.Sprintf("The only replica of volume %d of resource '%s' that is known to be up to "+
+					"date is being deactivated.", vd.Number, d.Name),
+				Cause: fmt.Sprintf("The replica on node %s may be missing recent writes, "+
+					"and could be used in the meantime.", strings.Join(stale, ", ")),
+				Correction: fmt.Sprintf("Activate the replica again ('resource activate %s %s') before the volume is "+
+					"used elsewhere.", res.Node, d.Name),
+				ObjRefs: map[string]string{"RscDfn": d.Name, "Node": res.Node},
+			})
 		}
 	}
 }
 
 // lastUpToDateVolumes yields the volumes for which res is the only replica that is known to be UpToDate,
 // together with the state of the other replicas.
-func lastUpToDateVolumes(w *model.World, d *model.Definition, res *model.Resource) iter.Seq2[model.VolumeDefinition, peerStates] {
+func lastUpToDateVolumes(
+	w *model.World, d *model.Definition, res *model.Resource,
+) iter.Seq2[model.VolumeDefinition, peerStates] {
 	return func(yield func(model.VolumeDefinition, peerStates) bool) {
 		for _, vd := range d.Volumes {
 			if vd.Deleting != nil || diskState(w, res, vd.Number) != drbd.DiskUpToDate {
@@ -78,7 +97,7 @@ type peerStates struct {
 func peerStatesOf(w *model.World, res *model.Resource, volume int) peerStates {
 	var out peerStates
 	for r := range w.Resources.Under(res.Definition) {
-		keepsDisk := replica.HasActiveDisk(r) || replica.IsAddingDisk(r) && r.Deleting == nil
+		keepsDisk := replica.HasActiveDisk(r) || (replica.IsAddingDisk(r) && r.Deleting == nil)
 		if !keepsDisk || r.DRBD == nil || model.Key(r.Node) == model.Key(res.Node) {
 			continue
 		}

@@ -19,7 +19,13 @@ func volumeRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: vol, Read: listVolumes},
 		{Method: "GET", Path: vol + "/{volume_number}", Read: getVolume},
-		{Method: "PUT", Path: vol + "/{volume_number}", Mask: v1.MaskVolume | v1.MaskModify, Body: routes.New[v1.VolumeModify], Write: modifyVolume},
+		{
+			Method: "PUT",
+			Path:   vol + "/{volume_number}",
+			Mask:   v1.MaskVolume | v1.MaskModify,
+			Body:   routes.New[v1.VolumeModify],
+			Write:  modifyVolume,
+		},
 		{Method: "GET", Path: vol + "/properties/info", Read: routes.Infos(prop.Volume)},
 	}
 }
@@ -43,13 +49,15 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, *model.Re
 	}
 	nr, err := strconv.Atoi(r.Param("volume_number"))
 	if err != nil {
-		return nil, nil, model.Volume{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.", r.Param("volume_number")).
+		return nil, nil, model.Volume{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.",
+			r.Param("volume_number")).
 			Because("a volume number must be an integer").Fix("Use a number from 0 to 65534.")
 	}
 	if v, ok := res.Volume(nr); ok {
 		return d, res, v, nil
 	}
-	return nil, nil, model.Volume{}, apicall.NotFound(v1.FailNotFoundVolume, "volume "+strconv.Itoa(nr)+" of "+describe.ResourceName(d.Name, res.Node), "RscDfn", d.Name, "Node", res.Node)
+	return nil, nil, model.Volume{}, apicall.NotFound(v1.FailNotFoundVolume,
+		"volume "+strconv.Itoa(nr)+" of "+describe.ResourceName(d.Name, res.Node), "RscDfn", d.Name, "Node", res.Node)
 }
 
 func getVolume(w *model.World, r *routes.Request) (any, error) {
@@ -78,5 +86,7 @@ func modifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutResource(&next)
-	return append(msgs, apicall.Modified("volume "+strconv.Itoa(v.Number)+" of "+describe.ResourceName(d.Name, res.Node), v.UUID, "RscDfn", d.Name, "Node", res.Node)), nil
+	return append(msgs,
+		apicall.Modified("volume "+strconv.Itoa(v.Number)+" of "+describe.ResourceName(d.Name, res.Node), v.UUID,
+			"RscDfn", d.Name, "Node", res.Node)), nil
 }

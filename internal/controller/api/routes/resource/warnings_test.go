@@ -23,17 +23,21 @@ func TestSurplusAndLastReplicaAreReported(t *testing.T) {
 			return slices.ContainsFunc(rcs, func(rc v1.ApiCallRc) bool { return strings.Contains(rc.Message, text) })
 		}
 		three := v1.FlexInt(3)
-		got := c.Must("POST", "/v1/resource-definitions/data/autoplace", v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
+		got := c.Must("POST", "/v1/resource-definitions/data/autoplace",
+			v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{PlaceCount: &three}})
 		if !hasMessage(got, "requests 2. Surplus replicas are removed") {
 			t.Errorf("response = %+v", got)
 		}
 		c.CreateGroupOne("n1")
 		c.Spawn("one", "single")
-		if got := c.Must("DELETE", "/v1/resource-definitions/single/resources/n1", nil); !hasMessage(got, "The last replica of resource") {
+		if got := c.Must("DELETE", "/v1/resource-definitions/single/resources/n1", nil); !hasMessage(got,
+			"The last replica of resource") {
 			t.Errorf("response = %+v", got)
 		}
 		time.Sleep(time.Minute) // simulated time
-		if s := cluster.Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(s.Alerts, func(n v1.Alert) bool { return n.Resource == "single" }) {
+		if s := cluster.Get[v1.ClusterStatus](c, "/v1/status"); !slices.ContainsFunc(s.Alerts, func(n v1.Alert) bool {
+			return n.Resource == "single"
+		}) {
 			t.Errorf("no alert for the resource without replicas: %+v", s)
 		}
 	})

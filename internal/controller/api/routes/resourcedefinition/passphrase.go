@@ -27,7 +27,7 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	encrypted := model.HasLayer(d.Stack, v1.LayerTypeLuks) || len(d.Stack) == 0 && v.Encrypted
+	encrypted := model.HasLayer(d.Stack, v1.LayerTypeLuks) || (len(d.Stack) == 0 && v.Encrypted)
 	var busy []string
 	for res := range tx.Resources.Under(d.Name) {
 		encrypted = encrypted || volumekey.IsEncrypted(res)
@@ -39,7 +39,8 @@ func modifyPassphrase(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	switch {
 	case !encrypted:
 		return nil, apierror.New(v1.FailInvalidLayerStack, "The %s is not encrypted.", volumeName).
-			Because("its layer list has no LUKS").Fix("Create it with a layer list such as drbd,luks,storage.").Ref("RscDfn", d.Name)
+			Because("its layer list has no LUKS").
+			Fix("Create it with a layer list such as drbd,luks,storage.").Ref("RscDfn", d.Name)
 	case len(busy) > 0:
 		return nil, apierror.New(v1.FailInUse, "The passphrase of the %s is still being changed.", volumeName).
 			Because("node %s has not applied the previous change yet", strings.Join(busy, ", ")).

@@ -21,14 +21,17 @@ func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinitio
 		return nil
 	}
 	if desired.HasExactSize(w, d) {
-		return apierror.New(v1.FailInvalidProp, "Cannot resize the %s.", describe.VolumeDefinitionName(d.Name, v.Number)).
+		return apierror.New(v1.FailInvalidProp, "Cannot resize the %s.",
+			describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("property '%s' fixes the size of DRBD's device", desired.KeyExactSize).
 			Fix("Delete the property first.").Ref("RscDfn", d.Name)
 	}
 	if v.Resize != nil && v.Resize.Step != link.GrowStorage {
-		return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.", describe.VolumeDefinitionName(d.Name, v.Number)).
+		return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.",
+			describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("it is growing to %d KiB, and DRBD's metadata has already been moved", v.SizeKiB).
-			Fix("Wait until that has finished ('explain resource %s' shows the progress), then try again.", d.Name).Ref("RscDfn", d.Name)
+			Fix("Wait until that has finished ('explain resource %s' shows the progress), then try again.",
+				d.Name).Ref("RscDfn", d.Name)
 	}
 	var problems []string
 	for _, r := range disks {
@@ -40,9 +43,11 @@ func checkResizable(w *model.World, d *model.Definition, v model.VolumeDefinitio
 		return nil
 	}
 	slices.Sort(problems)
-	return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.", describe.VolumeDefinitionName(d.Name, v.Number)).
+	return apierror.New(v1.FailNotAllUptodate, "Cannot resize the %s now.",
+		describe.VolumeDefinitionName(d.Name, v.Number)).
 		Because("all replicas must be up to date: %s", strings.Join(problems, "; ")).
-		Fix("Wait for the resync, or bring the nodes online. Remove a permanently lost replica with 'resource delete' or 'node lost'.").
+		Fix("Wait for the resync, or bring the nodes online. Remove a permanently lost replica with 'resource delete' "+
+			"or 'node lost'.").
 		Ref("RscDfn", d.Name)
 }
 
@@ -67,7 +72,11 @@ func startResize(w *model.World, d *model.Definition, v *model.VolumeDefinition)
 		return
 	}
 	if v.Resize == nil {
-		v.Resize = &model.Resize{FromKiB: v.SizeKiB, NetKiB: replica.NetKiB(w, d.Name, v.Number), EndKiB: largestBackingKiB(w, d, v.Number)}
+		v.Resize = &model.Resize{
+			FromKiB: v.SizeKiB,
+			NetKiB:  replica.NetKiB(w, d.Name, v.Number),
+			EndKiB:  largestBackingKiB(w, d, v.Number),
+		}
 		return
 	}
 	next := model.Resize{FromKiB: v.Resize.FromKiB, NetKiB: v.Resize.NetKiB}
@@ -99,8 +108,10 @@ func changeGross(w *model.World, d *model.Definition, v *model.VolumeDefinition)
 		return nil
 	}
 	if v.Gross {
-		return apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.", describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("flag GROSS_SIZE counts DRBD's metadata as part of the size, and the end of a volume may contain data").
+		return apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.",
+			describe.VolumeDefinitionName(d.Name, v.Number)).
+			Because("flag GROSS_SIZE counts DRBD's metadata as part of the size, "+
+				"and the end of a volume may contain data").
 			Fix("Omit the flag.").Ref("RscDfn", d.Name)
 	}
 	if err := checkResizable(w, d, *v); err != nil {

@@ -29,8 +29,21 @@ func Routes() []routes.Route {
 	return append([]routes.Route{
 		{Method: "GET", Path: path, Read: list},
 		{Method: "GET", Path: path + "/{resource}", Read: get},
-		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.ResourceDefinitionCreate], Write: create},
-		{Method: "PUT", Path: path + "/{resource}", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceDefinitionModify], Write: modify},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.ResourceDefinitionCreate],
+			Write:   create,
+		},
+		{
+			Method: "PUT",
+			Path:   path + "/{resource}",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.ResourceDefinitionModify],
+			Write:  modify,
+		},
 		{Method: "DELETE", Path: path + "/{resource}", Mask: mask | v1.MaskDelete, Write: Remove},
 		{Method: "GET", Path: path + "/{resource}/sync-status", Read: syncStatus},
 		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceDefinition)},
@@ -98,7 +111,9 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append([]v1.ApiCallRc{apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group)}, warnings...), nil
+	return append([]v1.ApiCallRc{
+		apicall.Created(describe.DefinitionName(d.Name), d.UUID, "RscDfn", d.Name, "RscGrp", d.Group),
+	}, warnings...), nil
 }
 
 func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -108,7 +123,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	next := *d
-	props, msgs, err := apicall.ModifyProps(prop.ResourceDefinition, d.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.ResourceDefinition, d.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +196,8 @@ func modifyLayers(tx *model.Tx, d *model.Definition, in *v1.ResourceDefinitionMo
 	}
 	for range tx.Resources.Under(d.Name) {
 		return apierror.New(v1.FailInvalidLayerStack, "The layer stack of '%s' cannot be changed.", d.Name).
-			Because("it already has resources").Fix("Change it before the first resource is placed, or delete the resources.")
+			Because("it already has resources").
+			Fix("Change it before the first resource is placed, or delete the resources.")
 	}
 	stack, _, err := definition.CheckStack(in.LayerStack)
 	if err != nil {
@@ -211,15 +228,19 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if t, ok := tx.TargetOf(d.Name); ok && t.Deleting == nil {
 		// Otherwise the target would export, and later delete, the next resource with this name.
 		return nil, apierror.New(v1.FailInUse, "Resource definition '%s' belongs to a target.", d.Name).
-			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
+			Because("it holds the data of the %s target '%s'", t.Kind, t.ID).
+			Fix("Delete the target with 'holdfast gateway'.").Ref("RscDfn", d.Name)
 	}
 	for s := range tx.Snapshots.Under(d.Name) {
-		f := apierror.New(v1.FailExistsSnapshotDefinition, "Resource definition '%s' has snapshots.", d.Name).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
+		f := apierror.New(v1.FailExistsSnapshotDefinition, "Resource definition '%s' has snapshots.",
+			d.Name).Ref("RscDfn", d.Name).Ref("Snapshot", s.Name)
 		if s.Deleting != nil {
-			return nil, f.Because("snapshot '%s' is still being deleted", s.Name).Fix("'holdfast explain resource %s' shows what it is waiting for.", d.Name)
+			return nil, f.Because("snapshot '%s' is still being deleted", s.Name).
+				Fix("'holdfast explain resource %s' shows what it is waiting for.", d.Name)
 		}
 		if c := cloneOf(tx.World, s); c != nil {
-			return nil, f.Because("resource '%s' is being cloned from it", c.Name).Fix("Repeat the command when the clone is complete, or delete that resource first.")
+			return nil, f.Because("resource '%s' is being cloned from it", c.Name).
+				Fix("Repeat the command when the clone is complete, or delete that resource first.")
 		}
 		return nil, f.Because("snapshot '%s' exists", s.Name).Fix("Delete its snapshots first.")
 	}
@@ -227,7 +248,8 @@ func Remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	for _, res := range slices.Collect(tx.Resources.Under(d.Name)) {
 		if isInUseOnline(tx.World, res) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-				Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+				Because("its device is open").
+				Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
 		if res.Deleting == nil {
 			next := *res

@@ -24,8 +24,20 @@ func volumeRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: vd, Read: listVolumes},
 		{Method: "GET", Path: vd + "/{volume_number}", Read: getVolume},
-		{Method: "POST", Path: vd, Mask: mask | v1.MaskCreate, Body: routes.New[v1.VolumeDefinitionCreate], Write: CreateVolume},
-		{Method: "PUT", Path: vd + "/{volume_number}", Mask: mask | v1.MaskModify, Body: routes.New[v1.VolumeDefinitionModify], Write: ModifyVolume},
+		{
+			Method: "POST",
+			Path:   vd,
+			Mask:   mask | v1.MaskCreate,
+			Body:   routes.New[v1.VolumeDefinitionCreate],
+			Write:  CreateVolume,
+		},
+		{
+			Method: "PUT",
+			Path:   vd + "/{volume_number}",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.VolumeDefinitionModify],
+			Write:  ModifyVolume,
+		},
 		{Method: "PUT", Path: vd + "/{volume_number}/encryption-passphrase", Mask: mask | v1.MaskModify,
 			Body: routes.New[v1.VolumeDefinitionModifyPassphrase], Write: modifyPassphrase},
 		{Method: "DELETE", Path: vd + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: RemoveVolume},
@@ -52,7 +64,8 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, model.Vol
 	}
 	nr, err := strconv.Atoi(r.Param("volume_number"))
 	if err != nil {
-		return nil, model.VolumeDefinition{}, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.", r.Param("volume_number")).
+		return nil, model.VolumeDefinition{}, apierror.New(v1.FailInvalidVolumeNumber,
+			"'%s' is not a valid volume number.", r.Param("volume_number")).
 			Because("a volume number must be an integer").Fix("Use a number from 0 to 65534.")
 	}
 	if f := name.CheckVolumeNumber(nr); f != nil {
@@ -61,7 +74,8 @@ func findVolume(w *model.World, r *routes.Request) (*model.Definition, model.Vol
 	if v, ok := d.Volume(nr); ok {
 		return d, v, nil
 	}
-	return nil, model.VolumeDefinition{}, apicall.NotFound(v1.FailNotFoundVolumeDefinition, describe.VolumeDefinitionName(d.Name, nr), "RscDfn", d.Name, "VlmNr", strconv.Itoa(nr))
+	return nil, model.VolumeDefinition{}, apicall.NotFound(v1.FailNotFoundVolumeDefinition,
+		describe.VolumeDefinitionName(d.Name, nr), "RscDfn", d.Name, "VlmNr", strconv.Itoa(nr))
 }
 
 func getVolume(w *model.World, r *routes.Request) (any, error) {
@@ -80,8 +94,13 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Because("field 'volume_definition' is required").Fix(`Send {"volume_definition":{"size_kib":…}}.`)
 	}
 	vd := in.VolumeDefinition
-	spec := definition.VolumeSpec{SizeKiB: vd.SizeKiB, Props: vd.Props, Gross: definition.HasFlag(vd.Flags, "GROSS_SIZE"),
-		Encrypted: definition.HasFlag(vd.Flags, "ENCRYPTED"), Passphrase: in.Passphrase}
+	spec := definition.VolumeSpec{
+		SizeKiB:    vd.SizeKiB,
+		Props:      vd.Props,
+		Gross:      definition.HasFlag(vd.Flags, "GROSS_SIZE"),
+		Encrypted:  definition.HasFlag(vd.Flags, "ENCRYPTED"),
+		Passphrase: in.Passphrase,
+	}
 	if vd.VolumeNumber != nil {
 		n := int(*vd.VolumeNumber)
 		spec.Number = &n
@@ -108,7 +127,10 @@ func CreateVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	d, _ := tx.Definitions.Get(r.Param("resource"))
-	return []v1.ApiCallRc{apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+	return []v1.ApiCallRc{
+		apicall.Created(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr",
+			strconv.Itoa(v.Number)),
+	}, nil
 }
 
 // ModifyVolume changes the properties, flags or size of a volume definition.
@@ -118,7 +140,8 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := apicall.ModifyProps(prop.VolumeDefinition, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.VolumeDefinition, v.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +170,8 @@ func ModifyVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutDefinition(&next)
-	return append(msgs, apicall.Modified(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))), nil
+	return append(msgs, apicall.Modified(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name,
+		"VlmNr", strconv.Itoa(v.Number))), nil
 }
 
 func setVolumeFlags(v *model.VolumeDefinition, flags []string) error {
@@ -172,8 +196,10 @@ func resize(w *model.World, d *model.Definition, v *model.VolumeDefinition, kib 
 		return nil, err
 	}
 	if v.Deleting != nil || d.Deleting != nil {
-		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.", describe.VolumeDefinitionName(d.Name, v.Number)).
-			Because("its size can no longer be changed").Fix("Create a new volume with the required size.").Ref("RscDfn", d.Name)
+		return nil, apierror.New(v1.FailInUse, "The %s is being deleted.",
+			describe.VolumeDefinitionName(d.Name, v.Number)).
+			Because("its size can no longer be changed").
+			Fix("Create a new volume with the required size.").Ref("RscDfn", d.Name)
 	}
 	switch {
 	case kib == v.SizeKiB:
@@ -183,7 +209,8 @@ func resize(w *model.World, d *model.Definition, v *model.VolumeDefinition, kib 
 		v.SizeKiB = kib // no replica exists that could hold data
 		return nil, nil
 	case kib < v.SizeKiB:
-		return nil, apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.", describe.VolumeDefinitionName(d.Name, v.Number)).
+		return nil, apierror.New(v1.FailInvalidVolumeSize, "Cannot shrink the %s.",
+			describe.VolumeDefinitionName(d.Name, v.Number)).
 			Because("it has %d KiB and %d KiB were requested; the end of a volume may contain data", v.SizeKiB, kib).
 			Fix("Create a smaller volume and copy the data.")
 	}
@@ -210,7 +237,9 @@ func hasReplicas(w *model.World, definition string) bool {
 func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	d, v, err := findVolume(tx.World, r)
 	if f, ok := apierror.As(err); ok && f.Code == v1.FailNotFoundVolumeDefinition {
-		return []v1.ApiCallRc{apicall.Missing("volume definition", "RscDfn", r.Param("resource"), "VlmNr", r.Param("volume_number"))}, nil
+		return []v1.ApiCallRc{
+			apicall.Missing("volume definition", "RscDfn", r.Param("resource"), "VlmNr", r.Param("volume_number")),
+		}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -218,7 +247,8 @@ func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	for res := range tx.Resources.Under(d.Name) {
 		if isInUseOnline(tx.World, res) {
 			return nil, apierror.New(v1.FailInUse, "Resource '%s' on node '%s' is in use.", d.Name, res.Node).
-				Because("its device is open").Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
+				Because("its device is open").
+				Fix("Unmount it or stop the application that uses it.").Ref("RscDfn", d.Name).Ref("Node", res.Node)
 		}
 	}
 	now := tx.Now
@@ -230,5 +260,8 @@ func RemoveVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		}
 	}
 	tx.PutDefinition(&next)
-	return []v1.ApiCallRc{apicall.Deleted(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(v.Number))}, nil
+	return []v1.ApiCallRc{
+		apicall.Deleted(describe.VolumeDefinitionName(d.Name, v.Number), v.UUID, "RscDfn", d.Name, "VlmNr",
+			strconv.Itoa(v.Number)),
+	}, nil
 }

@@ -25,8 +25,13 @@ func TestMovedToAnotherGroup(t *testing.T) {
 		moveTo("three")
 		c.AwaitDisks("data", map[string]string{"n1": "UpToDate", "n2": "UpToDate", "n3": "UpToDate"})
 		five := v1.FlexInt(5)
-		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "five", SelectFilter: &v1.AutoSelectFilter{PlaceCount: &five}})
-		if got := moveTo("five"); !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'data'") }) {
+		c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         "five",
+			SelectFilter: &v1.AutoSelectFilter{PlaceCount: &five},
+		})
+		if got := moveTo("five"); !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool {
+			return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'data'")
+		}) {
 			t.Errorf("no warning that two replicas cannot be placed: %+v", got)
 		}
 	})
@@ -63,13 +68,23 @@ func TestFilterPoolNames(t *testing.T) {
 		c := clustertest.WithDRBD(t, 1)
 		defer c.Close()
 		filter := func(f v1.AutoSelectFilter) v1.ResourceGroupModify { return v1.ResourceGroupModify{SelectFilter: &f} }
-		c.ExpectRejected("PUT", "/v1/resource-groups/two", filter(v1.AutoSelectFilter{StoragePoolList: []string{"a b"}}), "a b")
-		got := c.Must("PUT", "/v1/resource-groups/two", filter(v1.AutoSelectFilter{StoragePoolList: []string{"pool", "fast"}, ReplicasOnSame: []string{"Aux/site"}}))
-		if !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool { return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'fast'") }) {
+		c.ExpectRejected("PUT", "/v1/resource-groups/two",
+			filter(v1.AutoSelectFilter{StoragePoolList: []string{"a b"}}), "a b")
+		got := c.Must("PUT", "/v1/resource-groups/two", filter(v1.AutoSelectFilter{
+			StoragePoolList: []string{"pool", "fast"},
+			ReplicasOnSame:  []string{"Aux/site"},
+		}))
+		if !slices.ContainsFunc(got, func(rc v1.ApiCallRc) bool {
+			return rc.RetCode.IsWarning() && strings.Contains(rc.Message, "'fast'")
+		}) {
 			t.Errorf("no warning about a pool that no node has: %+v", got)
 		}
-		c.Must("PUT", "/v1/resource-groups/two", filter(v1.AutoSelectFilter{StoragePoolList: []string{""}, ReplicasOnSame: []string{""}}))
-		if f := cluster.Get[v1.ResourceGroup](c, "/v1/resource-groups/two").SelectFilter; len(f.StoragePoolList)+len(f.ReplicasOnSame) > 0 {
+		c.Must("PUT", "/v1/resource-groups/two", filter(v1.AutoSelectFilter{
+			StoragePoolList: []string{""},
+			ReplicasOnSame:  []string{""},
+		}))
+		if f := cluster.Get[v1.ResourceGroup](c, "/v1/resource-groups/two").
+			SelectFilter; len(f.StoragePoolList)+len(f.ReplicasOnSame) > 0 {
 			t.Errorf("the filter was not cleared: %+v", f)
 		}
 	})
@@ -80,9 +95,13 @@ func TestGroupWithoutDRBDWarnsOfSeveralDisks(t *testing.T) {
 		c := clustertest.WithDRBD(t, 2)
 		defer c.Close()
 		filter := &v1.AutoSelectFilter{PlaceCount: new(v1.FlexInt(2)), LayerStack: []string{"storage"}}
-		clustertest.ExpectWarning(t, c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{Name: "plain", SelectFilter: filter}),
+		clustertest.ExpectWarning(t, c.Must("POST", "/v1/resource-groups", v1.ResourceGroup{
+			Name:         "plain",
+			SelectFilter: filter,
+		}),
 			"not replicated")
-		clustertest.ExpectWarning(t, c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{SelectFilter: filter}),
+		clustertest.ExpectWarning(t,
+			c.Must("PUT", "/v1/resource-groups/two", v1.ResourceGroupModify{SelectFilter: filter}),
 			"not replicated")
 	})
 }

@@ -16,9 +16,27 @@ import (
 func queryRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: path + "/{resource_group}/query-max-volume-size", Read: maxSizesOfGroup},
-		{Method: "OPTIONS", Path: "/query-max-volume-size", Body: routes.New[v1.AutoSelectFilter], Optional: true, Read: maxSizes},
-		{Method: "POST", Path: path + "/{resource_group}/query-size-info", Body: routes.New[v1.QuerySizeInfoRequest], Optional: true, Read: sizeInfo},
-		{Method: "POST", Path: "/queries/resource-groups/query-all-size-info", Body: routes.New[v1.QueryAllSizeInfoRequest], Optional: true, Read: allSizeInfo},
+		{
+			Method:   "OPTIONS",
+			Path:     "/query-max-volume-size",
+			Body:     routes.New[v1.AutoSelectFilter],
+			Optional: true,
+			Read:     maxSizes,
+		},
+		{
+			Method:   "POST",
+			Path:     path + "/{resource_group}/query-size-info",
+			Body:     routes.New[v1.QuerySizeInfoRequest],
+			Optional: true,
+			Read:     sizeInfo,
+		},
+		{
+			Method:   "POST",
+			Path:     "/queries/resource-groups/query-all-size-info",
+			Body:     routes.New[v1.QueryAllSizeInfoRequest],
+			Optional: true,
+			Read:     allSizeInfo,
+		},
 	}
 }
 
@@ -136,7 +154,8 @@ func sizeInfoOf(w *model.World, g *model.Group, override *v1.AutoSelectFilter) (
 	} else if err != nil {
 		return out, err
 	}
-	info.MaxVlmSizeInKiB = placement.UsableKiB(w, &model.Definition{Group: g.Name}, sizes.MaxVolumeSizeKiB, q.LayerStack)
+	info.MaxVlmSizeInKiB = placement.UsableKiB(w, &model.Definition{Group: g.Name}, sizes.MaxVolumeSizeKiB,
+		q.LayerStack)
 	info.AvailableSizeInKiB, info.CapacityInKiB = sizes.AvailableKiB, sizes.CapacityKiB
 	for _, v := range sizes.Next {
 		info.NextSpawnResult = append(info.NextSpawnResult, nextSpawn(pools, v))
@@ -148,7 +167,8 @@ func nextSpawn(pools []*placer.Pool, v placer.Decision) v1.QuerySizeInfoSpawnRes
 	out := v1.QuerySizeInfoSpawnResult{NodeName: v.Node, StorPoolName: v.Name}
 	for _, p := range pools {
 		if p.Node == v.Node && p.Name == v.Name && p.Thin {
-			out.StorPoolFreeCapacityOversubscriptionRatio, out.StorPoolTotalCapacityOversubscriptionRatio = p.RatioFree, p.RatioTotal
+			out.StorPoolFreeCapacityOversubscriptionRatio, out.StorPoolTotalCapacityOversubscriptionRatio = p.RatioFree,
+				p.RatioTotal
 			out.StorPoolOversubscriptionRatio = min(p.RatioFree, p.RatioTotal)
 		}
 	}

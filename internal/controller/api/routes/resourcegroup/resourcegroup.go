@@ -28,13 +28,47 @@ func Routes() []routes.Route {
 	routes := []routes.Route{
 		{Method: "GET", Path: path, Read: list},
 		{Method: "GET", Path: path + "/{resource_group}", Read: get},
-		{Method: "POST", Path: path, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.ResourceGroup], Write: create},
-		{Method: "PUT", Path: path + "/{resource_group}", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceGroupModify], Write: modify},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.ResourceGroup],
+			Write:   create,
+		},
+		{
+			Method: "PUT",
+			Path:   path + "/{resource_group}",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.ResourceGroupModify],
+			Write:  modify,
+		},
 		{Method: "DELETE", Path: path + "/{resource_group}", Mask: mask | v1.MaskDelete, Write: remove},
 		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.ResourceGroup)},
-		{Method: "POST", Path: path + "/{resource_group}/spawn", Success: 201, Mask: v1.MaskResourceDefinition | v1.MaskCreate, Body: routes.New[v1.ResourceGroupSpawn], Write: spawn},
-		{Method: "POST", Path: path + "/{resource_group}/adjust", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceGroupAdjust], Optional: true, Write: adjust},
-		{Method: "POST", Path: path + "/adjustall", Mask: mask | v1.MaskModify, Body: routes.New[v1.ResourceGroupAdjust], Optional: true, Write: adjustAll},
+		{
+			Method:  "POST",
+			Path:    path + "/{resource_group}/spawn",
+			Success: 201,
+			Mask:    v1.MaskResourceDefinition | v1.MaskCreate,
+			Body:    routes.New[v1.ResourceGroupSpawn],
+			Write:   spawn,
+		},
+		{
+			Method:   "POST",
+			Path:     path + "/{resource_group}/adjust",
+			Mask:     mask | v1.MaskModify,
+			Body:     routes.New[v1.ResourceGroupAdjust],
+			Optional: true,
+			Write:    adjust,
+		},
+		{
+			Method:   "POST",
+			Path:     path + "/adjustall",
+			Mask:     mask | v1.MaskModify,
+			Body:     routes.New[v1.ResourceGroupAdjust],
+			Optional: true,
+			Write:    adjustAll,
+		},
 	}
 	return append(append(routes, volumeGroupRoutes()...), queryRoutes()...)
 }
@@ -117,7 +151,8 @@ func warnUnreplicated(g *model.Group) []v1.ApiCallRc {
 // exist. In a modification, a place count of 0 clears the setting.
 func checkSelectFilter(w *model.World, f *v1.AutoSelectFilter, minCount v1.FlexInt) error {
 	if f.PlaceCount != nil && *f.PlaceCount < minCount {
-		return apierror.New(v1.FailInvalidPlaceCount, "%d is not a valid place count for a resource group.", *f.PlaceCount).
+		return apierror.New(v1.FailInvalidPlaceCount, "%d is not a valid place count for a resource group.",
+			*f.PlaceCount).
 			Because("field 'place_count' must be at least 1").Fix("Specify the number of diskful replicas.")
 	}
 	return placement.CheckNodesExist(w, f)
@@ -140,7 +175,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := apicall.ModifyProps(prop.ResourceGroup, g.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.ResourceGroup, g.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}

@@ -49,10 +49,12 @@ func spawnResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, vd.Number), vd.UUID, "RscDfn", d.Name, "VlmNr", strconv.Itoa(vd.Number)))
+		out = append(out, apicall.Created(describe.VolumeDefinitionName(d.Name, vd.Number), vd.UUID, "RscDfn", d.Name,
+			"VlmNr", strconv.Itoa(vd.Number)))
 	}
-	if in.DefinitionsOnly || filter.PlaceCount == nil && filter.AdditionalPlaceCount == nil {
-		return append(out, apicall.Info(v1.InfoNoResourceSpawned, "Resource definition '"+d.Name+"' was created without resources.")), nil
+	if in.DefinitionsOnly || (filter.PlaceCount == nil && filter.AdditionalPlaceCount == nil) {
+		return append(out, apicall.Info(v1.InfoNoResourceSpawned,
+			"Resource definition '"+d.Name+"' was created without resources.")), nil
 	}
 	placed, err := placement.Autoplace(tx, &r.Placements, d.Name, in.SelectFilter, nil)
 	if err != nil {
@@ -64,18 +66,23 @@ func spawnResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 func checkSpawn(g *model.Group, in *v1.ResourceGroupSpawn) error {
 	if len(g.Volumes) > 0 && len(in.VolumeSizes) != len(g.Volumes) && !in.Partial {
-		return apierror.New(v1.FailInvalidVolumeSizes, "Resource group '%s' has %d volume groups, but %d sizes were given.", g.Name, len(g.Volumes), len(in.VolumeSizes)).
+		return apierror.New(v1.FailInvalidVolumeSizes,
+			"Resource group '%s' has %d volume groups, but %d sizes were given.",
+			g.Name, len(g.Volumes), len(in.VolumeSizes)).
 			Because("field 'volume_sizes' must have one size for each volume group").
 			Fix("Specify %d sizes, or request a partial spawn.", len(g.Volumes)).Ref("RscGrp", g.Name)
 	}
 	if n := len(in.VolumePassphrases); n > 0 && n != len(in.VolumeSizes) {
 		return apierror.New(v1.FailInvalidRequest, "%d passphrases were given for %d volumes.", n, len(in.VolumeSizes)).
-			Because("field 'volume_passphrases' must have one entry for each volume").Fix("Specify one passphrase for each volume.")
+			Because("field 'volume_passphrases' must have one entry for each volume").
+			Fix("Specify one passphrase for each volume.")
 	}
 	return nil
 }
 
-func spawnDefinition(tx *model.Tx, g *model.Group, in *v1.ResourceGroupSpawn, filter v1.AutoSelectFilter) (*model.Definition, error) {
+func spawnDefinition(
+	tx *model.Tx, g *model.Group, in *v1.ResourceGroupSpawn, filter v1.AutoSelectFilter,
+) (*model.Definition, error) {
 	peers := 0
 	if in.PeerSlots != nil {
 		peers = int(*in.PeerSlots)
@@ -88,12 +95,20 @@ func spawnDefinition(tx *model.Tx, g *model.Group, in *v1.ResourceGroupSpawn, fi
 		}
 		stack = append(stack, t)
 	}
-	d, _, err := definition.Create(tx, definition.Spec{Name: in.ResourceDefinitionName, External: in.ResourceDefinitionExternalName,
-		Group: g.Name, Props: in.ResourceDefinitionProps, Stack: stack, PeerSlots: peers})
+	d, _, err := definition.Create(tx, definition.Spec{
+		Name:      in.ResourceDefinitionName,
+		External:  in.ResourceDefinitionExternalName,
+		Group:     g.Name,
+		Props:     in.ResourceDefinitionProps,
+		Stack:     stack,
+		PeerSlots: peers,
+	})
 	return d, err
 }
 
-func spawnVolume(tx *model.Tx, d *model.Definition, g *model.Group, in *v1.ResourceGroupSpawn, i int, size int64) (*model.VolumeDefinition, error) {
+func spawnVolume(
+	tx *model.Tx, d *model.Definition, g *model.Group, in *v1.ResourceGroupSpawn, i int, size int64,
+) (*model.VolumeDefinition, error) {
 	spec := definition.VolumeSpec{SizeKiB: size}
 	if i < len(g.Volumes) {
 		spec.Number, spec.Gross = &g.Volumes[i].Number, g.Volumes[i].Gross

@@ -22,8 +22,21 @@ func volumeGroupRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: vg, Read: listVolumeGroups},
 		{Method: "GET", Path: vg + "/{volume_number}", Read: getVolumeGroup},
-		{Method: "POST", Path: vg, Success: 201, Mask: mask | v1.MaskCreate, Body: routes.New[v1.VolumeGroup], Write: createVolumeGroup},
-		{Method: "PUT", Path: vg + "/{volume_number}", Mask: mask | v1.MaskModify, Body: routes.New[v1.VolumeGroupModify], Write: modifyVolumeGroup},
+		{
+			Method:  "POST",
+			Path:    vg,
+			Success: 201,
+			Mask:    mask | v1.MaskCreate,
+			Body:    routes.New[v1.VolumeGroup],
+			Write:   createVolumeGroup,
+		},
+		{
+			Method: "PUT",
+			Path:   vg + "/{volume_number}",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.VolumeGroupModify],
+			Write:  modifyVolumeGroup,
+		},
 		{Method: "DELETE", Path: vg + "/{volume_number}", Mask: mask | v1.MaskDelete, Write: removeVolumeGroup},
 		{Method: "GET", Path: vg + "/properties/info", Read: routes.Infos(prop.VolumeGroup)},
 	}
@@ -33,7 +46,8 @@ func volumeGroupRoutes() []routes.Route {
 func volumeNumber(r *routes.Request) (int, error) {
 	n, err := strconv.Atoi(r.Param("volume_number"))
 	if err != nil {
-		return 0, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.", r.Param("volume_number")).
+		return 0, apierror.New(v1.FailInvalidVolumeNumber, "'%s' is not a valid volume number.",
+			r.Param("volume_number")).
 			Because("a volume number must be an integer").Fix("Use a number from 0 to 65534.")
 	}
 	if f := name.CheckVolumeNumber(n); f != nil {
@@ -66,7 +80,8 @@ func findVolumeGroup(w *model.World, r *routes.Request) (*model.Group, model.Vol
 	if v, ok := g.Volume(nr); ok {
 		return g, v, nil
 	}
-	return nil, model.VolumeGroup{}, apicall.NotFound(v1.FailNotFoundVolumeGroup, describe.VolumeGroupName(g.Name, nr), "RscGrp", g.Name)
+	return nil, model.VolumeGroup{}, apicall.NotFound(v1.FailNotFoundVolumeGroup, describe.VolumeGroupName(g.Name, nr),
+		"RscGrp", g.Name)
 }
 
 func getVolumeGroup(w *model.World, r *routes.Request) (any, error) {
@@ -128,7 +143,9 @@ func createVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	next.Volumes = append(slices.Clone(g.Volumes), v)
 	slices.SortFunc(next.Volumes, func(a, b model.VolumeGroup) int { return cmp.Compare(a.Number, b.Number) })
 	tx.PutGroup(&next)
-	return []v1.ApiCallRc{apicall.Created(describe.VolumeGroupName(g.Name, nr), v.UUID, "RscGrp", g.Name, "VlmNr", strconv.Itoa(nr))}, nil
+	return []v1.ApiCallRc{
+		apicall.Created(describe.VolumeGroupName(g.Name, nr), v.UUID, "RscGrp", g.Name, "VlmNr", strconv.Itoa(nr)),
+	}, nil
 }
 
 func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
@@ -137,7 +154,8 @@ func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := apicall.ModifyProps(prop.VolumeGroup, v.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.VolumeGroup, v.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +171,9 @@ func modifyVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) 
 		}
 	}
 	tx.PutGroup(&next)
-	return append([]v1.ApiCallRc{apicall.Modified(describe.VolumeGroupName(g.Name, v.Number), v.UUID, "RscGrp", g.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{
+		apicall.Modified(describe.VolumeGroupName(g.Name, v.Number), v.UUID, "RscGrp", g.Name),
+	}, msgs...), nil
 }
 
 func removeVolumeGroup(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {

@@ -101,7 +101,13 @@ func dueRuns(w *model.World, due func(*Run, binding, *model.Schedule, *model.Def
 			if _, hasRemote := w.Remotes.Get(b.remote); !enabled || !known || !hasRemote {
 				continue
 			}
-			run := Run{Definition: d.Name, Remote: b.remote, Schedule: s.Name, Node: props[b.key(keyNode)], To: b.destination(props, d)}
+			run := Run{
+				Definition: d.Name,
+				Remote:     b.remote,
+				Schedule:   s.Name,
+				Node:       props[b.key(keyNode)],
+				To:         b.destination(props, d),
+			}
 			if due(&run, b, s, d) {
 				out = append(out, run)
 			}
@@ -112,7 +118,12 @@ func dueRuns(w *model.World, due func(*Run, binding, *model.Schedule, *model.Def
 
 // destination returns where another cluster stores the snapshots of a resource definition.
 func (b binding) destination(props map[string]string, d *model.Definition) model.Destination {
-	to := model.Destination{Definition: cmp.Or(props[b.key(keyTarget)], d.Name), Group: props[b.key(keyTargetGroup)], DownloadOnly: true, Pools: map[string]string{}}
+	to := model.Destination{
+		Definition:   cmp.Or(props[b.key(keyTarget)], d.Name),
+		Group:        props[b.key(keyTargetGroup)],
+		DownloadOnly: true,
+		Pools:        map[string]string{},
+	}
 	for k, v := range props {
 		if from, renamed := strings.CutPrefix(k, b.key(keyPools)); renamed {
 			to.Pools[from] = v
@@ -174,7 +185,10 @@ func newestTransfer(w *model.World, r *Run) *model.Transfer {
 
 // RecordStart records in the resource definition that a run has started.
 func RecordStart(tx *model.Tx, r Run) {
-	setProps(tx, r, map[string]string{keyLast: formatMillis(tx.Now), keyLastInc: map[bool]string{true: "True", false: "False"}[r.Incremental]})
+	setProps(tx, r, map[string]string{
+		keyLast:    formatMillis(tx.Now),
+		keyLastInc: map[bool]string{true: "True", false: "False"}[r.Incremental],
+	})
 }
 
 // RecordRestoreTest records that a restore test has started or failed to start.
@@ -204,7 +218,8 @@ func setProps(tx *model.Tx, r Run, set map[string]string) {
 // a Read function has no clock.
 func byResource(w *model.World, r *routes.Request) (any, error) {
 	out := v1.ScheduledRscsList{Data: []v1.ScheduledRscs{}}
-	names, remotes, schedules := routes.NameFilter(r, "rsc"), routes.NameFilter(r, "remote"), routes.NameFilter(r, "schedule")
+	names, remotes, schedules := routes.NameFilter(r, "rsc"), routes.NameFilter(r, "remote"),
+		routes.NameFilter(r, "schedule")
 	for d := range w.Definitions.All {
 		if !names.Has(d.Name) {
 			continue
@@ -226,7 +241,14 @@ func byResource(w *model.World, r *routes.Request) (any, error) {
 			if !hasDiskful(w, d) {
 				reason = "undeployed"
 			}
-			out.Data = append(out.Data, v1.ScheduledRscs{RscName: d.Name, Reason: reason, LastSnapTime: -1, NextExecTime: -1, NextPlannedFull: -1, NextPlannedInc: -1})
+			out.Data = append(out.Data, v1.ScheduledRscs{
+				RscName:         d.Name,
+				Reason:          reason,
+				LastSnapTime:    -1,
+				NextExecTime:    -1,
+				NextPlannedFull: -1,
+				NextPlannedInc:  -1,
+			})
 		}
 	}
 	return out, nil
@@ -260,7 +282,13 @@ func scheduleDetails(w *model.World, r *routes.Request) (any, error) {
 	}
 	out, scope := v1.ScheduleDetailsList{Data: []v1.ScheduleDetails{}}, w.Scope(d)
 	for _, b := range bindings(scope.DefinitionOptions()) {
-		out.Data = append(out.Data, v1.ScheduleDetails{RemoteName: b.remote, ScheduleName: b.schedule, RscDfn: b.enabledIn(scope.ResourceDefinition.Props), RscGrp: b.enabledIn(scope.ResourceGroup.Props), Ctrl: b.enabledIn(scope.Controller.Props)})
+		out.Data = append(out.Data, v1.ScheduleDetails{
+			RemoteName:   b.remote,
+			ScheduleName: b.schedule,
+			RscDfn:       b.enabledIn(scope.ResourceDefinition.Props),
+			RscGrp:       b.enabledIn(scope.ResourceGroup.Props),
+			Ctrl:         b.enabledIn(scope.Controller.Props),
+		})
 	}
 	return out, nil
 }

@@ -68,22 +68,33 @@ type level struct {
 func levelFor(tx *model.Tx, definition, group string) (level, error) {
 	switch {
 	case definition != "" && group != "":
-		return level{}, apierror.New(v1.FailInvalidRequest, "The request specifies both a resource definition and a resource group.").
+		return level{}, apierror.New(v1.FailInvalidRequest,
+			"The request specifies both a resource definition and a resource group.").
 			Because("a schedule is enabled or disabled for only one of them at a time").Fix("Omit one of them.")
 	case definition != "":
 		d, err := resourcedefinition.Find(tx.World, definition)
 		if err != nil {
 			return level{}, err
 		}
-		return level{describe.DefinitionName(d.Name), d.Props, func(p map[string]string) { next := *d; next.Props = p; tx.PutDefinition(&next) }}, nil
+		return level{describe.DefinitionName(d.Name), d.Props, func(p map[string]string) {
+			next := *d
+			next.Props = p
+			tx.PutDefinition(&next)
+		}}, nil
 	case group != "":
 		g, ok := tx.Groups.Get(group)
 		if !ok {
 			return level{}, apicall.NotFound(v1.FailNotFoundResourceGroup, describe.GroupName(group), "RscGrp", group)
 		}
-		return level{describe.GroupName(g.Name), g.Props, func(p map[string]string) { next := *g; next.Props = p; tx.PutGroup(&next) }}, nil
+		return level{describe.GroupName(g.Name), g.Props, func(p map[string]string) {
+			next := *g
+			next.Props = p
+			tx.PutGroup(&next)
+		}}, nil
 	}
-	return level{"all resources", tx.Props(), func(p map[string]string) { tx.SetController(&model.Controller{Props: p}) }}, nil
+	return level{"all resources", tx.Props(), func(p map[string]string) {
+		tx.SetController(&model.Controller{Props: p})
+	}}, nil
 }
 
 // findBinding returns the schedule and the remote in a request.
@@ -101,7 +112,13 @@ func findBinding(w *model.World, r *routes.Request) (binding, error) {
 
 func enable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.BackupSchedule)
-	settings := map[string]string{keyEnabled: "True", keyNode: in.NodeName, keyTargetGroup: in.DstRscGrp, keyTarget: in.DstRscName, keyPools + "*": in.DstStorPool}
+	settings := map[string]string{
+		keyEnabled:     "True",
+		keyNode:        in.NodeName,
+		keyTargetGroup: in.DstRscGrp,
+		keyTarget:      in.DstRscName,
+		keyPools + "*": in.DstStorPool,
+	}
 	for from, to := range in.StorPoolRename {
 		settings[keyPools+from] = to
 	}
@@ -131,7 +148,9 @@ func disable(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	return setBinding(tx, r, r.Body.(*v1.BackupSchedule), map[string]string{keyEnabled: "False"}, "disabled")
 }
 
-func setBinding(tx *model.Tx, r *routes.Request, in *v1.BackupSchedule, set map[string]string, state string) ([]v1.ApiCallRc, error) {
+func setBinding(
+	tx *model.Tx, r *routes.Request, in *v1.BackupSchedule, set map[string]string, state string,
+) ([]v1.ApiCallRc, error) {
 	b, err := findBinding(tx.World, r)
 	if err != nil {
 		return nil, err
@@ -153,7 +172,11 @@ func setBinding(tx *model.Tx, r *routes.Request, in *v1.BackupSchedule, set map[
 		}
 	}
 	l.put(props)
-	return []v1.ApiCallRc{{RetCode: v1.Modified, Message: bindingMessage(state, b.schedule, l.name, b.remote), ObjRefs: map[string]string{"Remote": b.remote, "Schedule": b.schedule}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Modified,
+		Message: bindingMessage(state, b.schedule, l.name, b.remote),
+		ObjRefs: map[string]string{"Remote": b.remote, "Schedule": b.schedule},
+	}}, nil
 }
 
 // unset removes a binding from one level, so that the next level applies.
@@ -167,7 +190,11 @@ func unset(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	l.put(withoutBindings(l.props, b.equal))
-	return []v1.ApiCallRc{{RetCode: v1.Deleted, Message: bindingMessage("no longer set", b.schedule, l.name, b.remote), ObjRefs: map[string]string{"Remote": b.remote, "Schedule": b.schedule}}}, nil
+	return []v1.ApiCallRc{{
+		RetCode: v1.Deleted,
+		Message: bindingMessage("no longer set", b.schedule, l.name, b.remote),
+		ObjRefs: map[string]string{"Remote": b.remote, "Schedule": b.schedule},
+	}}, nil
 }
 
 // removeBindings removes the matching bindings from all levels.

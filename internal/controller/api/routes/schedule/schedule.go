@@ -27,11 +27,39 @@ func Routes() []routes.Route {
 	const bindingPath = "/remotes/{remote}/backups/schedule/{schedule}"
 	return []routes.Route{
 		{Method: "GET", Path: "/schedules", Read: list},
-		{Method: "POST", Path: "/schedules", Mask: mask | v1.MaskCreate, Body: routes.New[v1.Schedule], Write: create, NoWait: true},
-		{Method: "PUT", Path: "/schedules/{schedule}", Mask: mask | v1.MaskModify, Body: routes.New[v1.ScheduleModify], Write: modify, NoWait: true},
+		{
+			Method: "POST",
+			Path:   "/schedules",
+			Mask:   mask | v1.MaskCreate,
+			Body:   routes.New[v1.Schedule],
+			Write:  create,
+			NoWait: true,
+		},
+		{
+			Method: "PUT",
+			Path:   "/schedules/{schedule}",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.ScheduleModify],
+			Write:  modify,
+			NoWait: true,
+		},
 		{Method: "DELETE", Path: "/schedules/{schedule}", Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
-		{Method: "PUT", Path: bindingPath + "/enable", Mask: mask | v1.MaskModify, Body: routes.New[v1.BackupSchedule], Write: enable, NoWait: true},
-		{Method: "PUT", Path: bindingPath + "/disable", Mask: mask | v1.MaskModify, Body: routes.New[v1.BackupSchedule], Write: disable, NoWait: true},
+		{
+			Method: "PUT",
+			Path:   bindingPath + "/enable",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.BackupSchedule],
+			Write:  enable,
+			NoWait: true,
+		},
+		{
+			Method: "PUT",
+			Path:   bindingPath + "/disable",
+			Mask:   mask | v1.MaskModify,
+			Body:   routes.New[v1.BackupSchedule],
+			Write:  disable,
+			NoWait: true,
+		},
 		{Method: "DELETE", Path: bindingPath + "/delete", Mask: mask | v1.MaskDelete, Write: unset, NoWait: true},
 		{Method: "GET", Path: "/view/schedules-by-resource", Read: byResource},
 		{Method: "GET", Path: "/view/schedules-by-resource/{resource}", Read: scheduleDetails},
@@ -43,7 +71,15 @@ func displayName(n string) string { return "schedule '" + n + "'" }
 func list(w *model.World, _ *routes.Request) (any, error) {
 	out := v1.ScheduleList{Data: []v1.Schedule{}}
 	for s := range w.Schedules.All {
-		row := v1.Schedule{ScheduleName: s.Name, FullCron: s.FullCron, IncCron: s.IncCron, KeepLocal: toInt32(s.KeepLocal), KeepRemote: toInt32(s.KeepRemote), OnFailure: "SKIP", RestoreTestCron: s.RestoreTestCron}
+		row := v1.Schedule{
+			ScheduleName:    s.Name,
+			FullCron:        s.FullCron,
+			IncCron:         s.IncCron,
+			KeepLocal:       toInt32(s.KeepLocal),
+			KeepRemote:      toInt32(s.KeepRemote),
+			OnFailure:       "SKIP",
+			RestoreTestCron: s.RestoreTestCron,
+		}
 		if s.RetryOnFail {
 			row.OnFailure, row.MaxRetries = "RETRY", toInt32(s.MaxRetries)
 		}
@@ -69,10 +105,20 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, apicall.Exists(v1.FailExistsSchedule, displayName(in.ScheduleName)).Ref("Schedule", in.ScheduleName)
 	}
 	if in.FullCron == "" {
-		return nil, apierror.New(v1.FailInvalidBackupConfig, "Cannot create the schedule.").Because("field 'full_cron' is missing or empty").Fix("Specify when to create full backups, for example '0 2 * * *'.")
+		return nil, apierror.New(v1.FailInvalidBackupConfig, "Cannot create the schedule.").
+			Because("field 'full_cron' is missing or empty").
+			Fix("Specify when to create full backups, for example '0 2 * * *'.")
 	}
 	s := &model.Schedule{Name: in.ScheduleName, UUID: tx.NewUUID()}
-	if err := applyChanges(s, v1.ScheduleModify{FullCron: in.FullCron, IncCron: in.IncCron, KeepLocal: in.KeepLocal, KeepRemote: in.KeepRemote, OnFailure: in.OnFailure, MaxRetries: in.MaxRetries, RestoreTestCron: in.RestoreTestCron}); err != nil {
+	if err := applyChanges(s, v1.ScheduleModify{
+		FullCron:        in.FullCron,
+		IncCron:         in.IncCron,
+		KeepLocal:       in.KeepLocal,
+		KeepRemote:      in.KeepRemote,
+		OnFailure:       in.OnFailure,
+		MaxRetries:      in.MaxRetries,
+		RestoreTestCron: in.RestoreTestCron,
+	}); err != nil {
 		return nil, err
 	}
 	tx.PutSchedule(s)
@@ -84,7 +130,8 @@ func applyChanges(s *model.Schedule, in v1.ScheduleModify) error {
 	for _, c := range []struct {
 		field, value string
 		to           *string
-	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron}, {"restore_test_cron", in.RestoreTestCron, &s.RestoreTestCron}} {
+	}{{"full_cron", in.FullCron, &s.FullCron}, {"inc_cron", in.IncCron, &s.IncCron},
+		{"restore_test_cron", in.RestoreTestCron, &s.RestoreTestCron}} {
 		if c.value == "" {
 			continue
 		}
@@ -110,7 +157,8 @@ func applyChanges(s *model.Schedule, in v1.ScheduleModify) error {
 	case "RETRY", "SKIP":
 		s.RetryOnFail = strings.EqualFold(in.OnFailure, "RETRY")
 	default:
-		return apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid failure action.", in.OnFailure).Because("field 'on_failure' has an unknown value").Fix("Use SKIP or RETRY.")
+		return apierror.New(v1.FailInvalidBackupConfig, "'%s' is not a valid failure action.", in.OnFailure).
+			Because("field 'on_failure' has an unknown value").Fix("Use SKIP or RETRY.")
 	}
 	return nil
 }

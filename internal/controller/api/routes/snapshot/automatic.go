@@ -29,7 +29,11 @@ const (
 // retentionPeriods maps each retention property to the length of its period. The property sets the number of
 // periods for which the newest snapshot is kept.
 func retentionPeriods() map[string]time.Duration {
-	return map[string]time.Duration{"AutoSnapshot/KeepHourly": time.Hour, "AutoSnapshot/KeepDaily": 24 * time.Hour, "AutoSnapshot/KeepWeekly": 7 * 24 * time.Hour}
+	return map[string]time.Duration{
+		"AutoSnapshot/KeepHourly": time.Hour,
+		"AutoSnapshot/KeepDaily":  24 * time.Hour,
+		"AutoSnapshot/KeepWeekly": 7 * 24 * time.Hour,
+	}
 }
 
 // intProp returns an integer property from the most specific level that sets it, or fallback.
@@ -67,7 +71,8 @@ func Due(w *model.World, now time.Time) (out []string) {
 			continue
 		}
 		existing := automaticSnapshots(w, d.Name)
-		if len(existing) == 0 || !now.Before(existing[len(existing)-1].Automatic.Add(time.Duration(every)*time.Minute)) {
+		if len(existing) == 0 ||
+			!now.Before(existing[len(existing)-1].Automatic.Add(time.Duration(every)*time.Minute)) {
 			out = append(out, d.Name)
 		}
 	}

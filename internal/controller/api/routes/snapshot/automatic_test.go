@@ -36,7 +36,11 @@ func TestExpired(t *testing.T) {
 			now = start.Add(time.Duration(i) * time.Hour)
 			tx := w.Begin(env())
 			at := now
-			tx.PutSnapshot(&model.SnapshotDefinition{Definition: "data", Name: fmt.Sprintf("auto%05d", i), Automatic: &at})
+			tx.PutSnapshot(&model.SnapshotDefinition{
+				Definition: "data",
+				Name:       fmt.Sprintf("auto%05d", i),
+				Automatic:  &at,
+			})
 			d, _ := tx.Definitions.Get("data")
 			for _, s := range Expired(tx.World, d, now) {
 				tx.DeleteSnapshot("data", s.Name)

@@ -58,8 +58,11 @@ func clone(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // cloneDefinition creates the resource definition of a clone. Settings that the request omits are taken from
 // the source.
-func cloneDefinition(tx *model.Tx, source *model.Definition, in *v1.ResourceDefinitionCloneRequest) (*model.Definition, []v1.ApiCallRc, error) {
-	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, restoring.CopyableProps(prop.ResourceDefinition, source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+func cloneDefinition(
+	tx *model.Tx, source *model.Definition, in *v1.ResourceDefinitionCloneRequest,
+) (*model.Definition, []v1.ApiCallRc, error) {
+	props, _, err := apicall.ModifyProps(prop.ResourceDefinition, restoring.CopyableProps(prop.ResourceDefinition,
+		source.Props), in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -80,12 +83,14 @@ func createCloneReplicas(tx *model.Tx, name string, in *v1.ResourceDefinitionClo
 	d, ok := tx.Definitions.Get(name)
 	if !ok || d.Clone == nil {
 		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' was not cloned.", name).
-			Because("it was deleted in the meantime").Fix("Repeat the command if you still need the clone.").Ref("RscDfn", name)
+			Because("it was deleted in the meantime").
+			Fix("Repeat the command if you still need the clone.").Ref("RscDfn", name)
 	}
 	s, ok := tx.Snapshots.Get(d.Clone.Source, d.Clone.Snapshot)
 	if !ok {
 		return nil, apierror.New(v1.FailNotFoundSnapshot, "Resource '%s' was not cloned.", name).
-			Because("the snapshot that was taken for it was deleted in the meantime").Fix("Repeat the command.").Ref("RscDfn", name)
+			Because("the snapshot that was taken for it was deleted in the meantime").
+			Fix("Repeat the command.").Ref("RscDfn", name)
 	}
 	next, started := *d, *d.Clone
 	started.Copying = true
@@ -107,7 +112,8 @@ func cloneStarted(r *routes.Request, rcs []v1.ApiCallRc) any {
 // isOutOfSpace reports whether a node does not have enough space for the data of a clone.
 func isOutOfSpace(w *model.World, d *model.Definition) bool {
 	for r := range w.Resources.Under(d.Name) {
-		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.Problem != nil && st.Problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
+		if st, ok := w.ResourceStatus.Get(d.Name, r.Node); ok && st.Problem != nil &&
+			st.Problem.RetCode.Number() == v1.FailNotEnoughFreeSpace.Number() {
 			return true
 		}
 	}
@@ -120,8 +126,10 @@ func cloneStatus(w *model.World, r *routes.Request) (any, error) {
 	source, name := r.Param("resource"), r.Param("clone")
 	d, ok := w.Definitions.Get(name)
 	if !ok || d.Clone == nil || model.Key(d.Clone.Source) != model.Key(source) {
-		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is not a clone of '%s'.", name, source).
-			Because("no clone has that name").Fix("Create the clone with 'resource-definition clone %s %s'.", source, name).Ref("RscDfn", name)
+		return nil, apierror.New(v1.FailNotFoundResourceDefinition, "Resource '%s' is not a clone of '%s'.",
+			name, source).
+			Because("no clone has that name").Fix("Create the clone with 'resource-definition clone %s %s'.",
+			source, name).Ref("RscDfn", name)
 	}
 	out := v1.ResourceDefinitionCloneStatus{Status: "CLONING"}
 	switch {

@@ -59,7 +59,8 @@ func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, 
 		return created, nil, f
 	}
 	if _, exists := tx.Snapshots.Get(d.Name, in.Name); exists {
-		return created, nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, in.Name)).Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
+		return created, nil, apicall.Exists(v1.FailExistsSnapshotDefinition, describe.SnapshotName(d.Name, in.Name)).
+			Ref("RscDfn", d.Name).Ref("Snapshot", in.Name)
 	}
 	replicas, notes, err := sourceReplicas(tx.World, d, in.Nodes)
 	if err != nil {
@@ -71,7 +72,8 @@ func Request(tx *model.Tx, in v1.Snapshot, group string) (created v1.ApiCallRc, 
 	maps.Copy(next.Props, in.SnapshotDefinitionProps)
 	next.Props[snapshotting.KeySequence] = s.Props[snapshotting.KeySequence]
 	tx.PutSnapshot(&next)
-	return apicall.Created(describe.SnapshotName(d.Name, s.Name, nodesOf(replicas)...), s.UUID, "RscDfn", d.Name, "Snapshot", s.Name), notes, nil
+	return apicall.Created(describe.SnapshotName(d.Name, s.Name, nodesOf(replicas)...), s.UUID, "RscDfn", d.Name,
+		"Snapshot", s.Name), notes, nil
 }
 
 func nodesOf(replicas []*model.Resource) []string {
@@ -94,7 +96,8 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 			}
 			r, ok := w.Resources.Get(d.Name, n)
 			if !ok {
-				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn", d.Name, "Node", n)
+				return nil, nil, apicall.NotFound(v1.FailNotFoundResource, describe.ResourceName(d.Name, n), "RscDfn",
+					d.Name, "Node", n)
 			}
 			if f := checkSource(w, r); f != nil {
 				return nil, nil, f
@@ -132,7 +135,8 @@ func sourceReplicas(w *model.World, d *model.Definition, nodes []string) ([]*mod
 		return nil, nil, firstErr
 	}
 	return nil, nil, apierror.New(v1.FailNotFoundResource, "Resource '%s' has no diskful replica.", d.Name).
-		Because("a snapshot is taken of the storage of a diskful replica").Fix("Create a replica first.").Ref("RscDfn", d.Name)
+		Because("a snapshot is taken of the storage of a diskful replica").
+		Fix("Create a replica first.").Ref("RscDfn", d.Name)
 }
 
 // fullPercent is the usage of a thin pool above which no snapshot is taken, because later writes would need
@@ -155,18 +159,23 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 			Because("%s", reason).Fix("%s", fix).Ref("RscDfn", r.Definition).Ref("Node", r.Node)
 	}
 	if !w.Online(r.Node) {
-		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node), "Bring its satellite online, or specify other nodes.")
+		return reject(v1.FailNotConnected, "node '"+r.Node+"' is not online: "+describe.OfflineReason(w, r.Node),
+			"Bring its satellite online, or specify other nodes.")
 	}
 	if reason := snapshotting.UnsupportedReason(w, r); reason != "" {
-		return reject(v1.FailSnapshotsNotSupported, reason, "Use a storage pool of a kind that supports snapshots: "+capability.Names(capability.Snapshots)+".")
+		return reject(v1.FailSnapshotsNotSupported, reason,
+			"Use a storage pool of a kind that supports snapshots: "+capability.Names(capability.Snapshots)+".")
 	}
 	if model.HasLayer(r.Stack, v1.LayerTypeDrbd) && !replica.IsUpToDate(w, r) {
-		return reject(v1.FailSnapshotNotUptodate, "its data is not up to date", "Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
+		return reject(v1.FailSnapshotNotUptodate, "its data is not up to date",
+			"Wait until 'resource list' shows it as UpToDate, or specify other nodes.")
 	}
 	if reason := snapshotting.FullCopyReason(w, r); reason != "" {
 		if node := nodeUsing(w, r); node != "" {
-			return reject(v1.FailInUse, "all of its data would have to be copied without concurrent writes, but it is in use on node '"+node+"' ("+reason+")",
-				"Stop the application that uses it and repeat the command, or store such volumes on btrfs, on xfs with reflink=1, or in a pool of another kind.")
+			return reject(v1.FailInUse, "all of its data would have to be copied without concurrent writes, "+
+				"but it is in use on node '"+node+"' ("+reason+")",
+				"Stop the application that uses it and repeat the command, or store such volumes on btrfs, "+
+					"on xfs with reflink=1, or in a pool of another kind.")
 		}
 	}
 	for _, v := range r.Volumes {
@@ -175,8 +184,9 @@ func checkSource(w *model.World, r *model.Resource) *apierror.Error {
 			return reject(st.Problem.RetCode, st.Problem.Message+": "+st.Problem.Cause, st.Problem.Correction)
 		}
 		if ok && usedPercent(st) > fullPercent {
-			return reject(v1.FailNotEnoughFreeSpace, fmt.Sprintf("storage pool '%s' is %.0f %% full, and writes after a snapshot need additional space",
-				v.Pool, usedPercent(st)), "Extend the pool, or delete old snapshots.")
+			return reject(v1.FailNotEnoughFreeSpace,
+				fmt.Sprintf("storage pool '%s' is %.0f %% full, and writes after a snapshot need additional space",
+					v.Pool, usedPercent(st)), "Extend the pool, or delete old snapshots.")
 		}
 	}
 	return nil
@@ -198,7 +208,8 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	rd, snap := r.Param("resource"), r.Param("snapshot")
 	s, ok := tx.Snapshots.Get(rd, snap)
 	if !ok {
-		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(rd, snap), "RscDfn", rd, "Snapshot", snap)
+		return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(rd, snap), "RscDfn", rd,
+			"Snapshot", snap)
 	}
 	in := r.Body.(*v1.SnapshotModify)
 	for key := range in.OverrideProps {
@@ -207,12 +218,16 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				Because("it determines the order of a resource's snapshots").Fix("Omit the property.")
 		}
 	}
-	props, out, err := apicall.ModifyProps(prop.Snapshot, s.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, out, err := apicall.ModifyProps(prop.Snapshot, s.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
 	next := *s
 	next.Props = props
 	tx.PutSnapshot(&next)
-	return append([]v1.ApiCallRc{apicall.Modified(describe.SnapshotName(s.Definition, s.Name), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
+	return append([]v1.ApiCallRc{
+		apicall.Modified(describe.SnapshotName(s.Definition, s.Name), s.UUID, "RscDfn", s.Definition,
+			"Snapshot", s.Name),
+	}, out...), nil
 }

@@ -27,7 +27,12 @@ func restoreResource(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	in := r.Body.(*v1.SnapshotRestore)
-	return restoring.CreateReplicas(tx, restoring.Request{Snapshot: s, To: to, Nodes: in.Nodes, Pools: in.StorPoolRename})
+	return restoring.CreateReplicas(tx, restoring.Request{
+		Snapshot: s,
+		To:       to,
+		Nodes:    in.Nodes,
+		Pools:    in.StorPoolRename,
+	})
 }
 
 // findSourceAndTarget returns the snapshot in a request and the resource definition to restore it into.
@@ -38,7 +43,8 @@ func findSourceAndTarget(tx *model.Tx, r *routes.Request) (*model.SnapshotDefini
 	}
 	in := r.Body.(*v1.SnapshotRestore)
 	if in.ToResource == "" {
-		return nil, nil, apierror.New(v1.FailInvalidResourceName, "The request does not specify which resource to restore the snapshot into.").
+		return nil, nil, apierror.New(v1.FailInvalidResourceName,
+			"The request does not specify which resource to restore the snapshot into.").
 			Because("field 'to_resource' is missing").Fix("Specify a resource definition without resources.")
 	}
 	to, err := resourcedefinition.Find(tx.World, in.ToResource)
@@ -54,5 +60,6 @@ func find(w *model.World, r *routes.Request) (*model.SnapshotDefinition, error) 
 	if s, ok := w.Snapshots.Get(d.Name, name); ok {
 		return s, nil
 	}
-	return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, name), "RscDfn", d.Name, "Snapshot", name)
+	return nil, apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(d.Name, name), "RscDfn", d.Name,
+		"Snapshot", name)
 }

@@ -26,8 +26,10 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		switch strings.ToLower(in.ZfsRollbackStrategy) {
 		case "", "rollback", "clone", "dynamic":
 		default:
-			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid rollback strategy.", in.ZfsRollbackStrategy).
-				Because("field 'zfs_rollback_strategy' has an unknown value").Fix("Use rollback, clone or dynamic, or omit the field.")
+			return nil, apierror.New(v1.FailInvalidRequest, "'%s' is not a valid rollback strategy.",
+				in.ZfsRollbackStrategy).
+				Because("field 'zfs_rollback_strategy' has an unknown value").
+				Fix("Use rollback, clone or dynamic, or omit the field.")
 		}
 	}
 	if d, ok := tx.Definitions.Get(s.Definition); ok && rollback.IsReversible(d) && s.Name == d.Rollback.Safety {
@@ -38,7 +40,9 @@ func rollBack(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 
 // cancelRollback cancels a rollback that is still waiting. The user requests that by rolling back to its
 // safety snapshot.
-func cancelRollback(tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition, r *routes.Request) ([]v1.ApiCallRc, error) {
+func cancelRollback(
+	tx *model.Tx, d *model.Definition, safety *model.SnapshotDefinition, r *routes.Request,
+) ([]v1.ApiCallRc, error) {
 	if err := rollback.Cancel(tx, d, safety); err != nil {
 		return nil, err
 	}
@@ -82,8 +86,13 @@ func RollBack(tx *model.Tx, s *model.SnapshotDefinition, r *routes.Request) ([]v
 		return nil
 	}
 	continueAfterRemoval(r, d.Name)
-	rc := v1.ApiCallRc{RetCode: v1.Modified, Message: "Resource '" + d.Name + "' is being rolled back to snapshot '" + s.Name + "'.",
-		Details: "All data written since then will be lost; snapshot '" + safety + "' preserves it until all replicas have been recreated.", ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name}}
+	rc := v1.ApiCallRc{
+		RetCode: v1.Modified,
+		Message: "Resource '" + d.Name + "' is being rolled back to snapshot '" + s.Name + "'.",
+		Details: "All data written since then will be lost; snapshot '" + safety +
+			"' preserves it until all replicas have been recreated.",
+		ObjRefs: map[string]string{"RscDfn": d.Name, "Snapshot": s.Name},
+	}
 	return append([]v1.ApiCallRc{rc}, notes...), nil
 }
 
@@ -96,7 +105,8 @@ func startRollback(tx *model.Tx, definition, name, safety string, inUseOn []stri
 	s, ok := tx.Snapshots.Get(definition, name)
 	safetySnapshot, hasSafety := tx.Snapshots.Get(definition, safety)
 	if !ok || !hasSafety {
-		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(definition, name), "RscDfn", definition, "Snapshot", name)
+		return apicall.NotFound(v1.FailNotFoundSnapshot, describe.SnapshotName(definition, name), "RscDfn", definition,
+			"Snapshot", name)
 	}
 	return rollback.Start(tx, d, s, safetySnapshot, inUseOn)
 }

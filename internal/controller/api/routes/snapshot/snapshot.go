@@ -26,19 +26,55 @@ func Routes() []routes.Route {
 		{Method: "GET", Path: "/view/snapshots", Read: view},
 		{Method: "GET", Path: path, Read: list},
 		{Method: "GET", Path: path + "/{snapshot}", Read: get},
-		{Method: "POST", Path: path, Success: 201, Mask: v1.MaskSnapshot | v1.MaskCreate, Body: routes.New[v1.Snapshot], Write: create},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    v1.MaskSnapshot | v1.MaskCreate,
+			Body:    routes.New[v1.Snapshot],
+			Write:   create,
+		},
 		{Method: "POST", Path: "/actions/snapshot/multi", Success: 201, Mask: v1.MaskSnapshot | v1.MaskCreate,
 			Body: routes.New[v1.CreateMultiSnapshotRequest], Write: createMulti},
-		{Method: "PUT", Path: path + "/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskModify, Body: routes.New[v1.SnapshotModify], Write: modify},
+		{
+			Method: "PUT",
+			Path:   path + "/{snapshot}",
+			Mask:   v1.MaskSnapshot | v1.MaskModify,
+			Body:   routes.New[v1.SnapshotModify],
+			Write:  modify,
+		},
 		{Method: "DELETE", Path: path + "/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskDelete, Write: remove},
-		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-restore-volume-definition/{snapshot}", Mask: v1.MaskVolumeDefinition | v1.MaskCreate,
-			Body: routes.New[v1.SnapshotRestore], Write: restoreVolumes},
-		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-restore-resource/{snapshot}", Mask: v1.MaskResource | v1.MaskCreate,
-			Body: routes.New[v1.SnapshotRestore], Write: restoreResource},
-		{Method: "POST", Path: "/resource-definitions/{resource}/snapshot-rollback/{snapshot}", Mask: v1.MaskSnapshot | v1.MaskModify,
-			Body: routes.New[v1.SnapshotRollback], Optional: true, Write: rollBack},
-		{Method: "POST", Path: "/resource-definitions/{resource}/clone", Success: 201, Mask: v1.MaskResourceDefinition | v1.MaskCreate,
-			Body: routes.New[v1.ResourceDefinitionCloneRequest], Write: clone, WrapSuccess: cloneStarted},
+		{
+			Method: "POST",
+			Path:   "/resource-definitions/{resource}/snapshot-restore-volume-definition/{snapshot}",
+			Mask:   v1.MaskVolumeDefinition | v1.MaskCreate,
+			Body:   routes.New[v1.SnapshotRestore],
+			Write:  restoreVolumes,
+		},
+		{
+			Method: "POST",
+			Path:   "/resource-definitions/{resource}/snapshot-restore-resource/{snapshot}",
+			Mask:   v1.MaskResource | v1.MaskCreate,
+			Body:   routes.New[v1.SnapshotRestore],
+			Write:  restoreResource,
+		},
+		{
+			Method:   "POST",
+			Path:     "/resource-definitions/{resource}/snapshot-rollback/{snapshot}",
+			Mask:     v1.MaskSnapshot | v1.MaskModify,
+			Body:     routes.New[v1.SnapshotRollback],
+			Optional: true,
+			Write:    rollBack,
+		},
+		{
+			Method:      "POST",
+			Path:        "/resource-definitions/{resource}/clone",
+			Success:     201,
+			Mask:        v1.MaskResourceDefinition | v1.MaskCreate,
+			Body:        routes.New[v1.ResourceDefinitionCloneRequest],
+			Write:       clone,
+			WrapSuccess: cloneStarted,
+		},
 		{Method: "GET", Path: "/resource-definitions/{resource}/clone/{clone}", Read: cloneStatus},
 	}
 }
@@ -47,7 +83,9 @@ func view(w *model.World, r *routes.Request) (any, error) {
 	nodes, names := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources")
 	out := []v1.Snapshot{}
 	for s := range w.Snapshots.All {
-		onNode := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool { return nodes.Has(n.Node) })
+		onNode := len(nodes) == 0 || slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+			return nodes.Has(n.Node)
+		})
 		if onNode && names.Has(s.Definition) {
 			out = append(out, render.Snapshot(w, s))
 		}
@@ -91,7 +129,8 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 				nodes = append(nodes, part.Node)
 				continue
 			}
-			out = append(out, apicall.Missing(describe.SnapshotName(s.Definition, s.Name, n), "RscDfn", s.Definition, "Snapshot", s.Name, "Node", n))
+			out = append(out, apicall.Missing(describe.SnapshotName(s.Definition, s.Name, n), "RscDfn", s.Definition,
+				"Snapshot", s.Name, "Node", n))
 		}
 	} else {
 		for _, n := range s.Nodes {
@@ -105,28 +144,34 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 		return nil, err
 	}
 	snapshotting.Delete(tx, s, nodes...)
-	return append([]v1.ApiCallRc{apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition, "Snapshot", s.Name)}, out...), nil
+	return append([]v1.ApiCallRc{
+		apicall.Deleted(describe.SnapshotName(s.Definition, s.Name, nodes...), s.UUID, "RscDfn", s.Definition,
+			"Snapshot", s.Name),
+	}, out...), nil
 }
 
 // checkDeletable returns an error if the snapshot is still needed on any of the nodes.
 func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string) error {
 	if s.Group != "" {
 		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
-			Because("it is still being taken").Fix("Repeat the command when 'snapshot list -r %s' shows it as Successful.", s.Definition).
+			Because("it is still being taken").
+			Fix("Repeat the command when 'snapshot list -r %s' shows it as Successful.", s.Definition).
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	for _, n := range nodes {
 		if to, inProgress := restoring.RestoringReplica(w, s, n); inProgress {
 			return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
 				Because("resource '%s' is being restored from it on node '%s'", to.Definition, n).
-				Fix("Repeat the command when 'resource list -r %s' shows it as created, or delete that resource first.", to.Definition).
+				Fix("Repeat the command when 'resource list -r %s' shows it as created, or delete that resource first.",
+					to.Definition).
 				Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name).Ref("Node", n)
 		}
 	}
 	if t := snapshotting.TransferUsing(w, s); t != nil {
 		return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
 			Because("a %s with remote '%s' needs it", routes.TransferKindName(t.Kind), t.Remote).
-			Fix("Repeat the command when 'backup list %s' shows that it has finished, or abort it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
+			Fix("Repeat the command when 'backup list %s' shows that it has finished, "+
+				"or abort it with 'backup abort %s %s'.", t.Remote, t.Remote, s.Definition).
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	if rollback.IsSnapshotNeeded(w, s) {

@@ -13,9 +13,10 @@ import (
 // exist only on special nodes.
 func checkNodeType(n *model.Node, k v1.ProviderKind) error {
 	required := capability.Of(k).NodeType
-	if required == string(n.Type) || required == "" && !n.Type.Special() {
+	if required == string(n.Type) || (required == "" && !n.Type.Special()) {
 		return nil
 	}
 	return apierror.New(v1.FailInvalidNodeType, "Node '%s' cannot have a storage pool of kind %s.", n.Name, k).
-		Because("field 'provider_kind' is incompatible with the node type %s", n.Type).Fix("Use a node of type %s.", cmp.Or(required, string(model.NodeSatellite)))
+		Because("field 'provider_kind' is incompatible with the node type %s", n.Type).
+		Fix("Use a node of type %s.", cmp.Or(required, string(model.NodeSatellite)))
 }

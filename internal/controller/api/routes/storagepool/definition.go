@@ -17,9 +17,27 @@ func definitionRoutes() []routes.Route {
 	return []routes.Route{
 		{Method: "GET", Path: path, Read: listDefinitions},
 		{Method: "GET", Path: path + "/{storagepool}", Read: getDefinition},
-		{Method: "POST", Path: path, Success: 201, Mask: v1.MaskStoragePoolDefinition | v1.MaskCreate, Body: routes.New[v1.StoragePoolDefinition], Write: createDefinition},
-		{Method: "PUT", Path: path + "/{storagepool}", Mask: v1.MaskStoragePoolDefinition | v1.MaskModify, Body: routes.New[v1.StoragePoolDefinitionModify], Write: modifyDefinition},
-		{Method: "DELETE", Path: path + "/{storagepool}", Mask: v1.MaskStoragePoolDefinition | v1.MaskDelete, Write: removeDefinition},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    v1.MaskStoragePoolDefinition | v1.MaskCreate,
+			Body:    routes.New[v1.StoragePoolDefinition],
+			Write:   createDefinition,
+		},
+		{
+			Method: "PUT",
+			Path:   path + "/{storagepool}",
+			Mask:   v1.MaskStoragePoolDefinition | v1.MaskModify,
+			Body:   routes.New[v1.StoragePoolDefinitionModify],
+			Write:  modifyDefinition,
+		},
+		{
+			Method: "DELETE",
+			Path:   path + "/{storagepool}",
+			Mask:   v1.MaskStoragePoolDefinition | v1.MaskDelete,
+			Write:  removeDefinition,
+		},
 		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.StoragePoolDefinition)},
 	}
 }
@@ -73,14 +91,16 @@ func modifyDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	props, msgs, err := apicall.ModifyProps(prop.StoragePoolDefinition, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.StoragePoolDefinition, p.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
 	next := *p
 	next.Props = props
 	tx.PutPoolDefinition(&next)
-	return append([]v1.ApiCallRc{apicall.Modified(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{apicall.Modified(describe.PoolDefinitionName(p.Name), p.UUID, "StorPoolDfn", p.Name)},
+		msgs...), nil
 }
 
 func removeDefinition(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {

@@ -27,8 +27,21 @@ func Routes() []routes.Route {
 		{Method: "GET", Path: path, Read: listOfNode},
 		{Method: "GET", Path: "/view/storage-pools", Read: list},
 		{Method: "GET", Path: path + "/{storagepool}", Read: get},
-		{Method: "POST", Path: path, Success: 201, Mask: v1.MaskStoragePool | v1.MaskCreate, Body: routes.New[v1.StoragePool], Write: create},
-		{Method: "PUT", Path: path + "/{storagepool}", Mask: v1.MaskStoragePool | v1.MaskModify, Body: routes.New[v1.StoragePoolDefinitionModify], Write: modify},
+		{
+			Method:  "POST",
+			Path:    path,
+			Success: 201,
+			Mask:    v1.MaskStoragePool | v1.MaskCreate,
+			Body:    routes.New[v1.StoragePool],
+			Write:   create,
+		},
+		{
+			Method: "PUT",
+			Path:   path + "/{storagepool}",
+			Mask:   v1.MaskStoragePool | v1.MaskModify,
+			Body:   routes.New[v1.StoragePoolDefinitionModify],
+			Write:  modify,
+		},
 		{Method: "DELETE", Path: path + "/{storagepool}", Mask: v1.MaskStoragePool | v1.MaskDelete, Write: remove},
 		{Method: "GET", Path: path + "/properties/info", Read: routes.Infos(prop.StoragePool)},
 	}, definitionRoutes()...)
@@ -133,7 +146,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 			Ref("Node", n.Name).Ref("StorPoolDfn", in.StoragePoolName)
 	}
 	if !n.Type.HasSatellite() {
-		return nil, apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot have storage pools.", n.Name).
+		return nil, apierror.New(v1.FailInvalidNodeType, "Node '%s' has no satellite and cannot have storage pools.",
+			n.Name).
 			Because("its type is %s", n.Type).Fix("Change the node's type to Satellite or Combined.")
 	}
 	p, err := newPool(tx, n, in)
@@ -146,7 +160,9 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	ensureDefinition(tx, p.Name)
 	tx.PutPool(p)
 	r.AwaitPools = append(r.AwaitPools, [2]string{n.Name, p.Name})
-	return []v1.ApiCallRc{apicall.Created(describe.PoolName(n.Name, p.Name), p.UUID, "Node", n.Name, "StorPoolDfn", p.Name)}, nil
+	return []v1.ApiCallRc{
+		apicall.Created(describe.PoolName(n.Name, p.Name), p.UUID, "Node", n.Name, "StorPoolDfn", p.Name),
+	}, nil
 }
 
 func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, error) {
@@ -187,7 +203,8 @@ func newPool(tx *model.Tx, n *model.Node, in *v1.StoragePool) (*model.Pool, erro
 func checkBackingUnused(w *model.World, n string, k v1.ProviderKind, b string) error {
 	for p := range w.Pools.Under(n) {
 		if p.Kind == k && capability.Of(k).SameBacking(p.Props[model.KeyPoolBacking], b) {
-			return apierror.New(v1.FailExistsStoragePool, "'%s' is already the backing storage of pool '%s' on node '%s'.", b, p.Name, n).
+			return apierror.New(v1.FailExistsStoragePool,
+				"'%s' is already the backing storage of pool '%s' on node '%s'.", b, p.Name, n).
 				Because("two storage pools on the same backing storage would count the same space twice").
 				Fix("Use the existing pool or different backing storage.")
 		}
@@ -207,11 +224,14 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b, set := in.OverrideProps[model.KeyPoolBacking]; set && b != p.Props[model.KeyPoolBacking] && countResources(tx.World, p) > 0 {
-		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' cannot be moved to '%s'.", p.Name, p.Node, b).
+	if b, set := in.OverrideProps[model.KeyPoolBacking]; set && b != p.Props[model.KeyPoolBacking] &&
+		countResources(tx.World, p) > 0 {
+		return nil, apierror.New(v1.FailInUse, "Storage pool '%s' on node '%s' cannot be moved to '%s'.",
+			p.Name, p.Node, b).
 			Because("it contains volumes").Fix("Move or delete its volumes first.")
 	}
-	props, msgs, err := apicall.ModifyProps(prop.StoragePool, p.Props, in.OverrideProps, in.DeleteProps, in.DeleteNamespaces)
+	props, msgs, err := apicall.ModifyProps(prop.StoragePool, p.Props, in.OverrideProps, in.DeleteProps,
+		in.DeleteNamespaces)
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +244,9 @@ func modify(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	next := *p
 	next.Props = props
 	tx.PutPool(&next)
-	return append([]v1.ApiCallRc{apicall.Modified(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, msgs...), nil
+	return append([]v1.ApiCallRc{
+		apicall.Modified(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name),
+	}, msgs...), nil
 }
 
 func countResources(w *model.World, p *model.Pool) int {
@@ -257,7 +279,9 @@ func remove(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	}
 	tx.DeletePool(p.Node, p.Name)
 	dropDefinition(tx, p.Name)
-	return []v1.ApiCallRc{apicall.Deleted(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name)}, nil
+	return []v1.ApiCallRc{
+		apicall.Deleted(describe.PoolName(p.Node, p.Name), p.UUID, "Node", p.Node, "StorPoolDfn", p.Name),
+	}, nil
 }
 
 // dropDefinition deletes a storage pool definition that was created implicitly and is no longer used.

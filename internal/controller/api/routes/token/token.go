@@ -42,9 +42,18 @@ func Routes() []routes.Route {
 func list(w *model.World, _ *routes.Request) (any, error) {
 	out := v1.AuthTokenListResponse{List: []v1.AuthToken{}}
 	for t := range w.Tokens.All {
-		out.List = append(out.List, v1.AuthToken{ID: t.ID, CreatedAt: formatTime(&t.Created), IsActive: !t.Inactive && t.Revoked == nil,
-			DeletedAt: formatTime(t.Revoked), ExpiresAt: formatTime(t.Expires), Description: t.Description, IpFilter: t.Address,
-			IsUserToken: t.Host == "", Role: t.Role, ResourceGroups: t.Groups})
+		out.List = append(out.List, v1.AuthToken{
+			ID:             t.ID,
+			CreatedAt:      formatTime(&t.Created),
+			IsActive:       !t.Inactive && t.Revoked == nil,
+			DeletedAt:      formatTime(t.Revoked),
+			ExpiresAt:      formatTime(t.Expires),
+			Description:    t.Description,
+			IpFilter:       t.Address,
+			IsUserToken:    t.Host == "",
+			Role:           t.Role,
+			ResourceGroups: t.Groups,
+		})
 	}
 	out.Count = int64(len(out.List))
 	return out, nil
@@ -61,7 +70,8 @@ func create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.CreateAuthToken)
 	t := &model.Token{Description: in.Description, Address: in.IpFilter, Groups: in.ResourceGroups}
 	if in.Description == "" {
-		return nil, invalidField("description", errors.New("it is empty"), "Describe the user or the purpose of the token.")
+		return nil, invalidField("description", errors.New("it is empty"),
+			"Describe the user or the purpose of the token.")
 	}
 	var err error
 	if t.Role, err = parseRole(tx, in); err != nil {
@@ -120,10 +130,12 @@ func parseExpiry(now time.Time, text string) (*time.Time, error) {
 	}
 	at, err := time.Parse(time.DateOnly, text[:min(len(text), dateLength)])
 	if err != nil {
-		return nil, invalidField("expires_at", errors.New("'"+text+"' is not a valid date"), "Use the format YYYY-MM-DD.")
+		return nil, invalidField("expires_at", errors.New("'"+text+"' is not a valid date"),
+			"Use the format YYYY-MM-DD.")
 	}
 	if !at.After(now) {
-		return nil, invalidField("expires_at", errors.New("the date is not in the future"), "Specify a later date, or omit it.")
+		return nil, invalidField("expires_at", errors.New("the date is not in the future"),
+			"Specify a later date, or omit it.")
 	}
 	return &at, nil
 }
@@ -133,13 +145,15 @@ func checkAddress(text string) error {
 		return nil
 	}
 	if _, err := netip.ParseAddr(text); err != nil {
-		return invalidField("ip_filter", errors.New("'"+text+"' is not a valid IP address"), "Specify a single address without a mask or a port.")
+		return invalidField("ip_filter", errors.New("'"+text+"' is not a valid IP address"),
+			"Specify a single address without a mask or a port.")
 	}
 	return nil
 }
 
 func invalidField(field string, cause error, fix string) error {
-	return apierror.New(v1.FailInvalidRequest, "The token settings are not valid.").Because("field '%s': %v", field, cause).Fix("%s", fix)
+	return apierror.New(v1.FailInvalidRequest, "The token settings are not valid.").
+		Because("field '%s': %v", field, cause).Fix("%s", fix)
 }
 
 // find returns a copy of the token in a request.
@@ -193,12 +207,17 @@ func revoke(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 func initialize(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error) {
 	in := r.Body.(*v1.InitAuthTokenRequest)
 	if in.OnlySatellites {
-		return []v1.ApiCallRc{apicall.Info(v1.WarnNoEffect, "Satellites do not need API tokens; nothing was changed.")}, nil
+		return []v1.ApiCallRc{
+			apicall.Info(v1.WarnNoEffect, "Satellites do not need API tokens; nothing was changed."),
+		}, nil
 	}
 	for t := range tx.Tokens.All {
 		if t.Host == "" && t.Valid(tx.Now) && tx.Props()[KeyEnabled] == "True" {
-			return []v1.ApiCallRc{{RetCode: v1.WarnNoEffect, Message: "Token authentication is already enabled; nothing was changed.",
-				Correction: "Use 'token create' to create another token."}}, nil
+			return []v1.ApiCallRc{{
+				RetCode:    v1.WarnNoEffect,
+				Message:    "Token authentication is already enabled; nothing was changed.",
+				Correction: "Use 'token create' to create another token.",
+			}}, nil
 		}
 	}
 	props := map[string]string{KeyEnabled: "True"}

@@ -25,11 +25,20 @@ func BenchmarkResources(b *testing.B) {
 	}
 	for d := range 10000 {
 		name := fmt.Sprintf("rsc%05d", d)
-		tx.PutDefinition(&model.Definition{Name: name, Group: "grp", Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20}}})
+		tx.PutDefinition(&model.Definition{
+			Name:    name,
+			Group:   "grp",
+			Volumes: []model.VolumeDefinition{{SizeKiB: 1 << 20}},
+		})
 		for r := range 3 {
 			n := fmt.Sprintf("n%03d", (d+r*33)%100)
-			tx.PutResource(&model.Resource{Definition: name, Node: n, UUID: uuid.NewString(), Stack: []v1.LayerType{"STORAGE"},
-				Volumes: []model.Volume{{UUID: uuid.NewString(), Pool: "pool"}}})
+			tx.PutResource(&model.Resource{
+				Definition: name,
+				Node:       n,
+				UUID:       uuid.NewString(),
+				Stack:      []v1.LayerType{"STORAGE"},
+				Volumes:    []model.Volume{{UUID: uuid.NewString(), Pool: "pool"}},
+			})
 			tx.SetResourceStatus(&model.ResourceStatus{Definition: name, Node: n, Progress: model.ProgressReady,
 				Volumes: []model.VolumeStatus{{DevicePath: "/dev/loop1", UsableKiB: 1 << 20, DiskState: "Created"}}})
 		}

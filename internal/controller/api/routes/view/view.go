@@ -18,8 +18,16 @@ func Routes() []routes.Route {
 		{Method: "GET", Path: "/view/resources", Read: resources},
 		{Method: "GET", Path: "/stats/nodes", Read: count(func(w *model.World) int { return w.Nodes.Len() })},
 		{Method: "GET", Path: "/stats/storage-pools", Read: count(func(w *model.World) int { return w.Pools.Len() })},
-		{Method: "GET", Path: "/stats/resource-groups", Read: count(func(w *model.World) int { return w.Groups.Len() })},
-		{Method: "GET", Path: "/stats/resource-definitions", Read: count(func(w *model.World) int { return w.Definitions.Len() })},
+		{
+			Method: "GET",
+			Path:   "/stats/resource-groups",
+			Read:   count(func(w *model.World) int { return w.Groups.Len() }),
+		},
+		{
+			Method: "GET",
+			Path:   "/stats/resource-definitions",
+			Read:   count(func(w *model.World) int { return w.Definitions.Len() }),
+		},
 		{Method: "GET", Path: "/stats/resources", Read: count(func(w *model.World) int { return w.Resources.Len() })},
 	}
 }
@@ -43,7 +51,8 @@ func resources(w *model.World, r *routes.Request) (any, error) {
 // selectReplicas returns the replicas that a request asks for. Without filters, the cost of a page does not
 // depend on its offset; with filters, all preceding replicas must be examined.
 func selectReplicas(w *model.World, r *routes.Request) iter.Seq[*model.Resource] {
-	nodes, names, pools := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources"), routes.NameFilter(r, "storage_pools")
+	nodes, names, pools := routes.NameFilter(r, "nodes"), routes.NameFilter(r, "resources"), routes.NameFilter(r,
+		"storage_pools")
 	if len(nodes)+len(names)+len(pools)+len(r.List("props")) == 0 {
 		offset, limit := routes.PageOf(r)
 		return routes.PageSeq(w.Resources.From(offset), 0, limit)

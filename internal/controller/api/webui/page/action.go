@@ -109,7 +109,15 @@ func (a Action) Form(f Facts, v url.Values) ActionPage {
 	// The object in the field "name" does not exist until the action has run.
 	before := maps.Clone(v)
 	delete(before, "name")
-	out := ActionPage{Action: a.Name, Title: a.Title(v), Text: a.Text, Button: a.Button, SkipPlan: a.SkipPlan, Back: a.Back(before), Next: a.Back(v)}
+	out := ActionPage{
+		Action:   a.Name,
+		Title:    a.Title(v),
+		Text:     a.Text,
+		Button:   a.Button,
+		SkipPlan: a.SkipPlan,
+		Back:     a.Back(before),
+		Next:     a.Back(v),
+	}
 	for _, field := range a.Fields(f, v) {
 		if got := v[field.Name]; field.Kind == "hidden" && len(got) > 0 {
 			for _, value := range got {
@@ -140,7 +148,9 @@ func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 		forms = a.Split(v)
 	}
 	if len(forms) > maxCalls {
-		return nil, []FieldError{{Message: "An action can change at most " + Count(maxCalls, "object") + ". Select fewer objects."}}
+		return nil, []FieldError{
+			{Message: "An action can change at most " + Count(maxCalls, "object") + ". Select fewer objects."},
+		}
 	}
 	out := make([]Call, 0, len(forms))
 	for _, form := range forms {
@@ -148,8 +158,15 @@ func (a Action) Calls(v url.Values) ([]Call, []FieldError) {
 		if len(invalid) > 0 {
 			return nil, invalid
 		}
-		if slices.ContainsFunc(strings.Split(c.Path, "/")[1:], func(part string) bool { return part == "" || part == "." || part == ".." }) {
-			return nil, []FieldError{{Message: "The URL of this page does not specify the object to change. Start from the page of the object."}}
+		if slices.ContainsFunc(strings.Split(c.Path, "/")[1:], func(part string) bool {
+			return part == "" || part == "." || part == ".."
+		}) {
+			return nil, []FieldError{
+				{
+					Message: "The URL of this page does not specify the object to change. " +
+						"Start from the page of the object.",
+				},
+			}
 		}
 		if !safeToPaste(form) {
 			c.Command = ""
@@ -183,7 +200,11 @@ func (p *ActionPage) SetFieldErrors(invalid []FieldError) {
 		case w.Field == "":
 			p.Errors = append(p.Errors, v1.ApiCallRc{Message: w.Message})
 		default:
-			p.Errors = append(p.Errors, v1.ApiCallRc{Message: "The URL of this page does not specify a " + w.Field + ". Start from the page of the object."})
+			p.Errors = append(p.Errors,
+				v1.ApiCallRc{
+					Message: "The URL of this page does not specify a " + w.Field +
+						". Start from the page of the object.",
+				})
 		}
 	}
 }
@@ -196,7 +217,8 @@ func (p *ActionPage) AttributeErrors(errs []v1.ApiCallRc) {
 			continue
 		}
 		for _, m := range errs {
-			if (strings.Contains(m.Message+m.Cause, "'"+f.Value+"'") || strings.Contains(m.Cause, "field '"+f.Name+"'")) && f.Error == "" {
+			if (strings.Contains(m.Message+m.Cause, "'"+f.Value+"'") ||
+				strings.Contains(m.Cause, "field '"+f.Name+"'")) && f.Error == "" {
 				f.Error = strings.TrimSpace(m.Message + " " + m.Correction)
 			}
 		}

@@ -11,10 +11,15 @@ import (
 )
 
 func exportActions() []Action {
-	stop := exportAction("stop-export", "Stop export", "Stop ", "Clients are disconnected. The data is kept.", "POST", "stop")
-	remove := exportAction("delete-export", "Delete export and data", "Delete ", "Clients are disconnected, and all data of the export is destroyed. This cannot be undone.", "DELETE", "")
+	stop := exportAction("stop-export", "Stop export", "Stop ", "Clients are disconnected. The data is kept.",
+		"POST", "stop")
+	remove := exportAction("delete-export", "Delete export and data", "Delete ",
+		"Clients are disconnected, and all data of the export is destroyed. This cannot be undone.", "DELETE", "")
 	remove.Confirm = func(_ Facts, v url.Values) string { return v.Get("export") }
-	return []Action{addExport(), exportAction("start-export", "Start export", "Start ", "One of the nodes that have the data is selected to serve the export.", "POST", "start"), stop, remove}
+	return []Action{
+		addExport(), exportAction("start-export", "Start export", "Start ",
+			"One of the nodes that have the data is selected to serve the export.", "POST", "start"), stop, remove,
+	}
 }
 
 func toExports(url.Values) Link { return Link{"Exports", "/protection/exports"} }
@@ -41,18 +46,43 @@ func exportAction(action, button, title, text, method, step string) Action {
 			if step != "" {
 				path, subcommand = path+"/"+step, step
 			}
-			return Call{Method: method, Path: path, Command: command("holdfast", "gateway", protocolCommand(v.Get("kind")), subcommand, v.Get("export"))}, nil
+			return Call{
+				Method:  method,
+				Path:    path,
+				Command: command("holdfast", "gateway", protocolCommand(v.Get("kind")), subcommand, v.Get("export")),
+			}, nil
 		}}
 }
 
 func addExport() Action {
-	return Action{Name: "add-export", Button: "Create export", Back: toExports, Title: func(url.Values) string { return "New export" },
-		Text: "An export makes a volume available to clients outside the cluster. It fails over to another node if the serving node fails.",
+	return Action{
+		Name:   "add-export",
+		Button: "Create export",
+		Back:   toExports,
+		Title:  func(url.Values) string { return "New export" },
+		Text: "An export makes a volume available to clients outside the cluster. " +
+			"It fails over to another node if the serving node fails.",
 		Fields: func(f Facts, v url.Values) []Field {
-			kind := Field{Name: "kind", Label: "Protocol", Kind: "select", Options: []Option{{string(model.TargetNFS), "NFS (file system)"}, {string(model.TargetISCSI), "iSCSI (block device)"},
-				{string(model.TargetNVMe), "NVMe/TCP (block device)"}}}
-			return []Field{kind, {Name: "name", Label: "Name", Kind: "text", Help: "For iSCSI, an IQN such as iqn.2031-01.com.example:vm; for NVMe/TCP, an NQN"},
-				{Name: "address", Label: "Service address", Kind: "text", Help: "An unused address in the clients' network, with prefix length, such as 10.0.0.99/24"},
+			kind := Field{
+				Name:  "kind",
+				Label: "Protocol",
+				Kind:  "select",
+				Options: []Option{{string(model.TargetNFS), "NFS (file system)"},
+					{string(model.TargetISCSI), "iSCSI (block device)"},
+					{string(model.TargetNVMe), "NVMe/TCP (block device)"}},
+			}
+			return []Field{kind, {
+				Name:  "name",
+				Label: "Name",
+				Kind:  "text",
+				Help:  "For iSCSI, an IQN such as iqn.2031-01.com.example:vm; for NVMe/TCP, an NQN",
+			},
+				{
+					Name:  "address",
+					Label: "Service address",
+					Kind:  "text",
+					Help:  "An unused address in the clients' network, with prefix length, such as 10.0.0.99/24",
+				},
 				{Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
@@ -71,7 +101,13 @@ func addExport() Action {
 			default:
 				t.Name, t.ServiceIP, t.Volumes[0].ExportPath = id, addr, "/"
 			}
-			return Call{Method: "POST", Path: gatewayPath(v.Get("kind")), Body: t,
-				Command: command("holdfast", "gateway", protocolCommand(v.Get("kind")), "create", id, addr, sizeArg(kib), "--resource-group", v.Get("group"))}, invalid
-		}}
+			return Call{
+				Method: "POST",
+				Path:   gatewayPath(v.Get("kind")),
+				Body:   t,
+				Command: command("holdfast", "gateway", protocolCommand(v.Get("kind")), "create", id, addr,
+					sizeArg(kib), "--resource-group", v.Get("group")),
+			}, invalid
+		},
+	}
 }

@@ -33,14 +33,27 @@ func groupField(f Facts) Field {
 
 // policyFields returns the fields for the placement policy of a group. g is nil for a new group.
 func policyFields(f Facts, g *model.Group) []Field {
-	replicas := Field{Name: "replicas", Label: "Replicas", Kind: "select", Value: "3", Options: []Option{{"1", "1 (no redundancy)"}, {"2", "2 (tolerates one failure)"}, {"3", "3 (tolerates two failures)"}}}
+	replicas := Field{
+		Name:  "replicas",
+		Label: "Replicas",
+		Kind:  "select",
+		Value: "3",
+		Options: []Option{{"1", "1 (no redundancy)"}, {"2", "2 (tolerates one failure)"},
+			{"3", "3 (tolerates two failures)"}},
+	}
 	pool := Field{Name: "pool", Label: "Storage pool", Kind: "select", Options: []Option{{"", "any"}}}
 	for p := range f.World.PoolDefinitions.All {
 		if !strings.HasPrefix(p.Name, "Dflt") {
 			pool.Options = append(pool.Options, Option{p.Name, p.Name})
 		}
 	}
-	spread := Field{Name: "spread", Label: "Spread replicas by", Kind: "select", Options: []Option{{"", "node"}}, Help: "Set a custom node property, such as Aux/rack, to select it here."}
+	spread := Field{
+		Name:    "spread",
+		Label:   "Spread replicas by",
+		Kind:    "select",
+		Options: []Option{{"", "node"}},
+		Help:    "Set a custom node property, such as Aux/rack, to select it here.",
+	}
 	for _, key := range auxNodeKeys(f.World) {
 		spread.Options = append(spread.Options, Option{key, strings.TrimPrefix(key, "Aux/")})
 	}
@@ -106,31 +119,50 @@ func parsePolicy(v url.Values, modify bool) (*v1.AutoSelectFilter, []string) {
 }
 
 func addGroup() Action {
-	return Action{Name: "add-group", Button: "Create group", Back: toGroups, Title: func(url.Values) string { return "New resource group" },
-		Text: "Volumes are created from a resource group and follow its policy.",
+	return Action{
+		Name:   "add-group",
+		Button: "Create group",
+		Back:   toGroups,
+		Title:  func(url.Values) string { return "New resource group" },
+		Text:   "Volumes are created from a resource group and follow its policy.",
 		Fields: func(f Facts, _ url.Values) []Field {
 			return append([]Field{{Name: "name", Label: "Name", Kind: "text"}}, policyFields(f, nil)...)
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			filter, args := parsePolicy(v, false)
 			n := strings.TrimSpace(v.Get("name"))
-			return Call{Method: "POST", Path: "/v1/resource-groups", Body: v1.ResourceGroup{Name: n, SelectFilter: filter},
-				Command: command(append([]string{"linstor", "resource-group", "create", n}, args...)...)}, required(v, "name")
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    "/v1/resource-groups",
+				Body:    v1.ResourceGroup{Name: n, SelectFilter: filter},
+				Command: command(append([]string{"linstor", "resource-group", "create", n}, args...)...),
+			}, required(v, "name")
+		},
+	}
 }
 
 func changeGroup() Action {
-	return Action{Name: "change-group", Button: "Save group", Back: toGroups, Title: func(v url.Values) string { return "Edit group " + v.Get("group") },
-		Text: "Volumes with too few replicas get additional replicas immediately. Existing replicas are not moved.", Warn: misplacedWarning,
+	return Action{
+		Name:   "change-group",
+		Button: "Save group",
+		Back:   toGroups,
+		Title:  func(v url.Values) string { return "Edit group " + v.Get("group") },
+		Text:   "Volumes with too few replicas get additional replicas immediately. Existing replicas are not moved.",
+		Warn:   misplacedWarning,
 		Fields: func(f Facts, v url.Values) []Field {
 			g, _ := f.World.Groups.Get(v.Get("group"))
 			return append([]Field{hidden("group")}, policyFields(f, g)...)
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			filter, args := parsePolicy(v, true)
-			return Call{Method: "PUT", Path: apiPath("resource-groups", v.Get("group")), Body: v1.ResourceGroupModify{SelectFilter: filter},
-				Command: command(append([]string{"linstor", "resource-group", "modify", v.Get("group")}, args...)...)}, nil
-		}}
+			return Call{
+				Method:  "PUT",
+				Path:    apiPath("resource-groups", v.Get("group")),
+				Body:    v1.ResourceGroupModify{SelectFilter: filter},
+				Command: command(append([]string{"linstor", "resource-group", "modify", v.Get("group")}, args...)...),
+			}, nil
+		},
+	}
 }
 
 // misplacedWarning names the volumes whose replicas would violate the new policy of a group.
@@ -156,7 +188,8 @@ func misplacedWarning(f Facts, v url.Values) string {
 	case n == 0:
 		return ""
 	case n > maxNamedVolumes:
-		return fmt.Sprintf("%s have replicas that would violate the new policy. They are not moved automatically.", Count(n, "volume"))
+		return fmt.Sprintf("%s have replicas that would violate the new policy. They are not moved automatically.",
+			Count(n, "volume"))
 	case n == 1:
 		return names[0] + " has a replica that would violate the new policy. It is not moved automatically."
 	}
@@ -167,32 +200,60 @@ func misplacedWarning(f Facts, v url.Values) string {
 const maxNamedVolumes = 8
 
 func deleteGroup() Action {
-	return Action{Name: "delete-group", Button: "Delete group", Back: toGroups, Title: func(v url.Values) string { return "Delete group " + v.Get("group") },
+	return Action{
+		Name:   "delete-group",
+		Button: "Delete group",
+		Back:   toGroups,
+		Title:  func(v url.Values) string { return "Delete group " + v.Get("group") },
 		Text:   "The group must not contain any volumes.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("group")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: apiPath("resource-groups", v.Get("group")), Command: command("linstor", "resource-group", "delete", v.Get("group"))}, nil
-		}}
+			return Call{
+				Method:  "DELETE",
+				Path:    apiPath("resource-groups", v.Get("group")),
+				Command: command("linstor", "resource-group", "delete", v.Get("group")),
+			}, nil
+		},
+	}
 }
 
 // moveToGroup moves volumes to another resource group.
 func moveToGroup() Action {
-	return Action{Name: "join-group", Button: "Move to group", Back: toVolume, Split: splitBy("volume"), Title: func(v url.Values) string { return "Move " + volumeSubject(v) + " to another group" },
+	return Action{
+		Name:   "join-group",
+		Button: "Move to group",
+		Back:   toVolume,
+		Split:  splitBy("volume"),
+		Title:  func(v url.Values) string { return "Move " + volumeSubject(v) + " to another group" },
 		Text:   "The settings of the new group apply from then on. Existing replicas are not moved.",
 		Fields: func(f Facts, _ url.Values) []Field { return []Field{hidden("volume"), groupField(f)} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume")), Body: v1.ResourceDefinitionModify{ResourceGroup: v.Get("group")},
-				Command: command("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group", v.Get("group"))}, required(v, "group")
-		}}
+			return Call{
+				Method: "PUT",
+				Path:   apiPath("resource-definitions", v.Get("volume")),
+				Body:   v1.ResourceDefinitionModify{ResourceGroup: v.Get("group")},
+				Command: command("linstor", "resource-definition", "modify", v.Get("volume"), "--resource-group",
+					v.Get("group")),
+			}, required(v, "group")
+		},
+	}
 }
 
 func adjust() Action {
-	return Action{Name: "adjust", Button: "Place replicas", Title: func(v url.Values) string { return "Place the missing replicas of group " + v.Get("group") },
+	return Action{
+		Name:   "adjust",
+		Button: "Place replicas",
+		Title:  func(v url.Values) string { return "Place the missing replicas of group " + v.Get("group") },
 		Text:   "Volumes that have fewer replicas than their group requires get the missing replicas.",
 		Back:   toGroups,
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("group")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "POST", Path: apiPath("resource-groups", v.Get("group"), "adjust"), Body: v1.ResourceGroupAdjust{},
-				Command: command("linstor", "resource-group", "adjust", v.Get("group"))}, nil
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    apiPath("resource-groups", v.Get("group"), "adjust"),
+				Body:    v1.ResourceGroupAdjust{},
+				Command: command("linstor", "resource-group", "adjust", v.Get("group")),
+			}, nil
+		},
+	}
 }

@@ -12,22 +12,40 @@ func interfaceActions() []Action {
 }
 
 func addInterface() Action {
-	return Action{Name: "add-interface", Button: "Add interface", Back: toNode, Title: func(v url.Values) string { return "Add a network interface to " + v.Get("node") },
-		Text: "An additional network of the node. Set the property PrefNic to replicate volumes over it.",
+	return Action{
+		Name:   "add-interface",
+		Button: "Add interface",
+		Back:   toNode,
+		Title:  func(v url.Values) string { return "Add a network interface to " + v.Get("node") },
+		Text:   "An additional network of the node. Set the property PrefNic to replicate volumes over it.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("node"), {Name: "name", Label: "Name", Kind: "text", Help: "Use the same name on all nodes in that network, such as fast"},
+			return []Field{hidden("node"), {
+				Name:  "name",
+				Label: "Name",
+				Kind:  "text",
+				Help:  "Use the same name on all nodes in that network, such as fast",
+			},
 				{Name: "address", Label: "Address", Kind: "text", Help: "For example, 10.1.0.1"}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			n, addr := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("address"))
-			return Call{Method: "POST", Path: apiPath("nodes", v.Get("node"), "net-interfaces"), Body: v1.NetInterface{Name: n, Address: addr},
-				Command: command("linstor", "node", "interface", "create", v.Get("node"), n, addr)}, required(v, "name", "address")
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    apiPath("nodes", v.Get("node"), "net-interfaces"),
+				Body:    v1.NetInterface{Name: n, Address: addr},
+				Command: command("linstor", "node", "interface", "create", v.Get("node"), n, addr),
+			}, required(v, "name", "address")
+		},
+	}
 }
 
 func changeInterface() Action {
-	return Action{Name: "change-interface", Button: "Save interface", Back: toNode, Title: func(v url.Values) string { return "Edit interface " + v.Get("interface") + " of " + v.Get("node") },
-		Text: "Volumes remain available; their connections over this interface are reestablished.",
+	return Action{
+		Name:   "change-interface",
+		Button: "Save interface",
+		Back:   toNode,
+		Title:  func(v url.Values) string { return "Edit interface " + v.Get("interface") + " of " + v.Get("node") },
+		Text:   "Volumes remain available; their connections over this interface are reestablished.",
 		Fields: func(f Facts, v url.Values) []Field {
 			addr := Field{Name: "address", Label: "Address", Kind: "text"}
 			if n, ok := f.World.Nodes.Get(v.Get("node")); ok {
@@ -41,17 +59,28 @@ func changeInterface() Action {
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			addr := strings.TrimSpace(v.Get("address"))
-			return Call{Method: "PUT", Path: apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")), Body: v1.NetInterface{Name: v.Get("interface"), Address: addr},
-				Command: command("linstor", "node", "interface", "modify", v.Get("node"), v.Get("interface"), "--ip", addr)}, required(v, "address")
-		}}
+			return Call{
+				Method: "PUT",
+				Path:   apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")),
+				Body:   v1.NetInterface{Name: v.Get("interface"), Address: addr},
+				Command: command("linstor", "node", "interface", "modify", v.Get("node"), v.Get("interface"),
+					"--ip", addr),
+			}, required(v, "address")
+		},
+	}
 }
 
 func deleteInterface() Action {
-	return Action{Name: "delete-interface", Button: "Remove interface", Back: toNode, Title: func(v url.Values) string { return "Remove interface " + v.Get("interface") + " of " + v.Get("node") },
+	return Action{
+		Name:   "delete-interface",
+		Button: "Remove interface",
+		Back:   toNode,
+		Title:  func(v url.Values) string { return "Remove interface " + v.Get("interface") + " of " + v.Get("node") },
 		Text:   "Volumes that replicate over it switch to another interface.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("node"), hidden("interface")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("nodes", v.Get("node"), "net-interfaces", v.Get("interface")),
 				Command: command("linstor", "node", "interface", "delete", v.Get("node"), v.Get("interface"))}, nil
-		}}
+		},
+	}
 }

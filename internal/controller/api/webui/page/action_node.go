@@ -14,13 +14,18 @@ const satellitePort = 3366
 func nodeActions() []Action {
 	return []Action{addNode(),
 		evacuate(),
-		nodeAction("restore", "Restore node", "Restore ", "The node accepts new replicas again.", "PUT", "restore", "restore"),
-		nodeAction("reconnect", "Reconnect", "Reconnect to ", "The controller closes its connection to the satellite and connects again. Volumes are not affected.", "PUT", "reconnect", "reconnect"),
+		nodeAction("restore", "Restore node", "Restore ", "The node accepts new replicas again.", "PUT",
+			"restore", "restore"),
+		nodeAction("reconnect", "Reconnect", "Reconnect to ",
+			"The controller closes its connection to the satellite and connects again. Volumes are not affected.",
+			"PUT", "reconnect", "reconnect"),
 		deleteNode(), maintenanceAction(false), maintenanceAction(true), declareLost()}
 }
 
 func evacuate() Action {
-	return nodeAction("evacuate", "Evacuate node", "Evacuate ", "Its replicas are recreated on other nodes and removed from this node once the new replicas are up to date. Volumes remain available.", "PUT", "evacuate", "evacuate")
+	return nodeAction("evacuate", "Evacuate node", "Evacuate ",
+		"Its replicas are recreated on other nodes and removed from this node once the new replicas are up to date. "+
+			"Volumes remain available.", "PUT", "evacuate", "evacuate")
 }
 
 // Properties that exclude a node from automatic placement and eviction.
@@ -35,19 +40,30 @@ func isInMaintenance(n *model.Node) bool {
 
 // maintenanceAction returns the action that starts or ends the maintenance of a node.
 func maintenanceAction(end bool) Action {
-	a := nodeAction("maintain", "Start maintenance", "Start maintenance of ", "Volumes are not changed. No new replicas are placed on the node, and its replicas are not replaced while it is offline.", "PUT", "", "")
+	a := nodeAction("maintain", "Start maintenance", "Start maintenance of ",
+		"Volumes are not changed. No new replicas are placed on the node, "+
+			"and its replicas are not replaced while it is offline.", "PUT", "", "")
 	if end {
-		a = nodeAction("end-maintenance", "End maintenance", "End maintenance of ", "The node accepts new replicas again, and is evicted if it remains offline.", "PUT", "", "")
+		a = nodeAction("end-maintenance", "End maintenance", "End maintenance of ",
+			"The node accepts new replicas again, and is evicted if it remains offline.", "PUT", "", "")
 	}
 	a.Call = func(v url.Values) (Call, []FieldError) {
-		body, value := v1.NodeModify{OverrideProps: map[string]string{keyTarget: "false", keyEvict: "false"}}, []string{"false"}
+		body, value := v1.NodeModify{OverrideProps: map[string]string{
+			keyTarget: "false",
+			keyEvict:  "false",
+		}}, []string{"false"}
 		if end {
 			body, value = v1.NodeModify{DeleteProps: []string{keyTarget, keyEvict}}, nil
 		}
 		set := func(key string) string {
 			return command(append([]string{"linstor", "node", "set-property", v.Get("node"), key}, value...)...)
 		}
-		return Call{Method: "PUT", Path: apiPath("nodes", v.Get("node")), Body: body, Command: set(keyTarget) + "\n" + set(keyEvict)}, nil
+		return Call{
+			Method:  "PUT",
+			Path:    apiPath("nodes", v.Get("node")),
+			Body:    body,
+			Command: set(keyTarget) + "\n" + set(keyEvict),
+		}, nil
 	}
 	return a
 }
@@ -67,7 +83,9 @@ func nodeAction(name, button, title, text, method, path, subcommand string) Acti
 }
 
 func declareLost() Action {
-	a := nodeAction("lost", "Declare lost", "", "Use this for a host that will never return. Its replicas are removed from the database, and data that exists only on this host is lost.", "DELETE", "lost", "lost")
+	a := nodeAction("lost", "Declare lost", "",
+		"Use this for a host that will never return. Its replicas are removed from the database, "+
+			"and data that exists only on this host is lost.", "DELETE", "lost", "lost")
 	a.Title = func(v url.Values) string { return "Declare " + v.Get("node") + " lost" }
 	a.Confirm = func(_ Facts, v url.Values) string { return v.Get("node") }
 	a.Back = toNodes
@@ -75,7 +93,8 @@ func declareLost() Action {
 }
 
 func deleteNode() Action {
-	a := nodeAction("delete-node", "Delete node", "Delete ", "The node must not have any replicas.", "DELETE", "", "delete")
+	a := nodeAction("delete-node", "Delete node", "Delete ", "The node must not have any replicas.", "DELETE",
+		"", "delete")
 	a.Back = toNodes
 	return a
 }
@@ -92,13 +111,30 @@ func addNode() Action {
 			return Link{v.Get("name"), "/nodes/" + url.PathEscape(v.Get("name"))}
 		},
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{{Name: "name", Label: "Name", Kind: "text", Help: "The host name"}, {Name: "address", Label: "Address", Kind: "text", Help: "For example, 10.0.0.1"}}
+			return []Field{{
+				Name:  "name",
+				Label: "Name",
+				Kind:  "text",
+				Help:  "The host name",
+			}, {Name: "address", Label: "Address", Kind: "text", Help: "For example, 10.0.0.1"}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			n, addr := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("address"))
 			port := v1.FlexInt(satellitePort)
-			return Call{Method: "POST", Path: "/v1/nodes",
-				Body:    v1.Node{Name: n, Type: "SATELLITE", NetInterfaces: []v1.NetInterface{{Name: "default", Address: addr, SatellitePort: &port, SatelliteEncryptionType: "PLAIN"}}},
-				Command: command("linstor", "node", "create", n, addr)}, required(v, "name", "address")
+			return Call{
+				Method: "POST",
+				Path:   "/v1/nodes",
+				Body: v1.Node{
+					Name: n,
+					Type: "SATELLITE",
+					NetInterfaces: []v1.NetInterface{{
+						Name:                    "default",
+						Address:                 addr,
+						SatellitePort:           &port,
+						SatelliteEncryptionType: "PLAIN",
+					}},
+				},
+				Command: command("linstor", "node", "create", n, addr),
+			}, required(v, "name", "address")
 		}}
 }

@@ -11,63 +11,158 @@ import (
 )
 
 func protectionActions() []Action {
-	return []Action{restoreBackup(), verifyBackup(), abortBackup(), addBucket(), deleteRemote(), addSchedule(), deleteSchedule(),
+	return []Action{restoreBackup(), verifyBackup(), abortBackup(), addBucket(), deleteRemote(), addSchedule(),
+		deleteSchedule(),
 		toggleSchedule("enable", "Enable", "The first backup is created at the next scheduled time."),
-		toggleSchedule("disable", "Disable", "Existing backups are kept. The setting of a volume overrides that of its group, which overrides the setting for all volumes.")}
+		toggleSchedule("disable", "Disable",
+			"Existing backups are kept. The setting of a volume overrides that of its group, "+
+				"which overrides the setting for all volumes.")}
 }
 
 // restoreBackup creates a volume from the newest backup of another volume, which may have been deleted.
 func restoreBackup() Action {
-	return Action{Name: "restore-backup", Button: "Start restore", Title: func(url.Values) string { return "Restore a backup" }, Back: toNewVolume,
-		Text: "The newest backup is restored into a new volume. Nothing is overwritten.",
+	return Action{
+		Name:   "restore-backup",
+		Button: "Start restore",
+		Title:  func(url.Values) string { return "Restore a backup" },
+		Back:   toNewVolume,
+		Text:   "The newest backup is restored into a new volume. Nothing is overwritten.",
 		Fields: func(f Facts, _ url.Values) []Field {
-			source := Field{Name: "source", Label: "Source volume", Kind: "text", Help: "The name of the volume that was backed up; it does not have to exist anymore"}
+			source := Field{
+				Name:  "source",
+				Label: "Source volume",
+				Kind:  "text",
+				Help:  "The name of the volume that was backed up; it does not have to exist anymore",
+			}
 			for d := range f.World.Definitions.All {
 				if len(source.Options) < maxHits {
 					source.Options = append(source.Options, Option{Value: d.Name})
 				}
 			}
-			node := Field{Name: "node", Label: "Node", Kind: "select", Options: nodeOptions(f.World, func(n *model.Node) bool { return !replica.IsNodeVacating(f.World, n.Name) })}
+			node := Field{
+				Name:  "node",
+				Label: "Node",
+				Kind:  "select",
+				Options: nodeOptions(f.World, func(n *model.Node) bool {
+					return !replica.IsNodeVacating(f.World, n.Name)
+				}),
+			}
 			return []Field{remoteField(f), source, {Name: "name", Label: "Name of the new volume", Kind: "text"}, node}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			source, n := strings.TrimSpace(v.Get("source")), strings.TrimSpace(v.Get("name"))
-			return Call{Method: "POST", Path: apiPath("remotes", v.Get("remote"), "backups", "restore"), Body: v1.BackupRestore{SrcRscName: source, TargetRscName: n, NodeName: v.Get("node")},
-				Command: command("linstor", "backup", "restore", v.Get("remote"), v.Get("node"), n, "--resource", source)}, required(v, "remote", "source", "name", "node")
-		}}
+			return Call{
+				Method: "POST",
+				Path:   apiPath("remotes", v.Get("remote"), "backups", "restore"),
+				Body:   v1.BackupRestore{SrcRscName: source, TargetRscName: n, NodeName: v.Get("node")},
+				Command: command("linstor", "backup", "restore", v.Get("remote"), v.Get("node"), n,
+					"--resource", source),
+			}, required(v, "remote", "source", "name", "node")
+		},
+	}
 }
 
 func addBucket() Action {
-	return Action{Name: "add-bucket", Button: "Add bucket", SkipPlan: true, Back: toProtection, Title: func(url.Values) string { return "Add an S3 bucket" },
-		Text: "The bucket stores backups. The secret key is stored encrypted and is never displayed.",
+	return Action{
+		Name:     "add-bucket",
+		Button:   "Add bucket",
+		SkipPlan: true,
+		Back:     toProtection,
+		Title:    func(url.Values) string { return "Add an S3 bucket" },
+		Text:     "The bucket stores backups. The secret key is stored encrypted and is never displayed.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{{Name: "name", Label: "Remote name", Kind: "text"}, {Name: "endpoint", Label: "Endpoint", Kind: "text", Help: "For example, https://s3.eu-central-1.amazonaws.com"},
-				{Name: "bucket", Label: "Bucket", Kind: "text"}, {Name: "region", Label: "Region", Kind: "text"}, {Name: "key", Label: "Access key", Kind: "text"}, secretField("secret", "Secret key")}
+			return []Field{{
+				Name:  "name",
+				Label: "Remote name",
+				Kind:  "text",
+			}, {
+				Name:  "endpoint",
+				Label: "Endpoint",
+				Kind:  "text",
+				Help:  "For example, https://s3.eu-central-1.amazonaws.com",
+			},
+				{
+					Name:  "bucket",
+					Label: "Bucket",
+					Kind:  "text",
+				}, {
+					Name:  "region",
+					Label: "Region",
+					Kind:  "text",
+				}, {Name: "key", Label: "Access key", Kind: "text"}, secretField("secret", "Secret key")}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			get := func(f string) string { return strings.TrimSpace(v.Get(f)) }
-			return Call{Method: "POST", Path: "/v1/remotes/s3",
-				Body:    v1.S3Remote{RemoteName: get("name"), Endpoint: get("endpoint"), Bucket: get("bucket"), Region: get("region"), AccessKey: get("key"), SecretKey: get("secret")},
-				Command: command("linstor", "remote", "create", "s3", get("name"), get("endpoint"), get("bucket"), get("region"), get("key"))}, required(v, "name", "endpoint", "bucket", "region", "key", "secret")
-		}}
+			return Call{
+				Method: "POST",
+				Path:   "/v1/remotes/s3",
+				Body: v1.S3Remote{
+					RemoteName: get("name"),
+					Endpoint:   get("endpoint"),
+					Bucket:     get("bucket"),
+					Region:     get("region"),
+					AccessKey:  get("key"),
+					SecretKey:  get("secret"),
+				},
+				Command: command("linstor", "remote", "create", "s3", get("name"), get("endpoint"), get("bucket"),
+					get("region"), get("key")),
+			}, required(v, "name", "endpoint", "bucket", "region", "key", "secret")
+		},
+	}
 }
 
 func addSchedule() Action {
-	return Action{Name: "add-schedule", Button: "Create schedule", Back: toProtection, Title: func(url.Values) string { return "New backup schedule" },
-		Text: "The schedule has no effect until it is enabled for volumes.",
+	return Action{
+		Name:   "add-schedule",
+		Button: "Create schedule",
+		Back:   toProtection,
+		Title:  func(url.Values) string { return "New backup schedule" },
+		Text:   "The schedule has no effect until it is enabled for volumes.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{{Name: "name", Label: "Name", Kind: "text"}, {Name: "full", Label: "Full backups", Kind: "text", Value: "0 2 * * 6", Help: "Cron expression (minute, hour, day, month, day of the week); the default is Saturdays at 02:00"},
-				{Name: "incremental", Label: "Incremental backups", Kind: "text", Value: "0 2 * * 0-5", Help: "Cron expression; leave empty for none"},
-				{Name: "keep", Label: "Full backups to keep", Kind: "text", Help: "Includes their incrementals and snapshots; leave empty to keep all"},
-				{Name: "restore_test", Label: "Restore tests", Kind: "text", Help: "Cron expression, such as 0 6 * * 0; leave empty for none"}}
+			return []Field{{
+				Name:  "name",
+				Label: "Name",
+				Kind:  "text",
+			}, {
+				Name:  "full",
+				Label: "Full backups",
+				Kind:  "text",
+				Value: "0 2 * * 6",
+				Help:  "Cron expression (minute, hour, day, month, day of the week); the default is Saturdays at 02:00",
+			},
+				{
+					Name:  "incremental",
+					Label: "Incremental backups",
+					Kind:  "text",
+					Value: "0 2 * * 0-5",
+					Help:  "Cron expression; leave empty for none",
+				},
+				{
+					Name:  "keep",
+					Label: "Full backups to keep",
+					Kind:  "text",
+					Help:  "Includes their incrementals and snapshots; leave empty to keep all",
+				},
+				{
+					Name:  "restore_test",
+					Label: "Restore tests",
+					Kind:  "text",
+					Help:  "Cron expression, such as 0 6 * * 0; leave empty for none",
+				}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			n, full, incremental := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("full")), strings.TrimSpace(v.Get("incremental"))
+			n, full, incremental := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("full")),
+				strings.TrimSpace(v.Get("incremental"))
 			args := []string{"linstor", "schedule", "create", n, full}
 			if incremental != "" {
 				args = append(args, "--incremental-cron", incremental)
 			}
-			body := v1.Schedule{ScheduleName: n, FullCron: full, IncCron: incremental, RestoreTestCron: strings.TrimSpace(v.Get("restore_test"))}
+			body := v1.Schedule{
+				ScheduleName:    n,
+				FullCron:        full,
+				IncCron:         incremental,
+				RestoreTestCron: strings.TrimSpace(v.Get("restore_test")),
+			}
 			if body.RestoreTestCron != "" {
 				args = append(args, "--restore-test-cron", body.RestoreTestCron)
 			}
@@ -79,14 +174,25 @@ func addSchedule() Action {
 				body.KeepRemote, body.KeepLocal = new(int32(count)), new(int32(count))
 				args = append(args, "--keep-remote", keep, "--keep-local", keep)
 			}
-			return Call{Method: "POST", Path: "/v1/schedules", Body: body, Command: command(args...)}, required(v, "name", "full")
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    "/v1/schedules",
+				Body:    body,
+				Command: command(args...),
+			}, required(v, "name", "full")
+		},
+	}
 }
 
 // toggleSchedule returns the action that enables or disables a schedule for the named volumes, or for all
 // volumes if none is named.
 func toggleSchedule(verb, label, text string) Action {
-	return Action{Name: verb + "-schedule", Button: label + " schedule", Back: toProtection, Split: splitBy("volume"), Text: text,
+	return Action{
+		Name:   verb + "-schedule",
+		Button: label + " schedule",
+		Back:   toProtection,
+		Split:  splitBy("volume"),
+		Text:   text,
 		Title: func(v url.Values) string {
 			if v.Get("volume") == "" {
 				return label + " a schedule for all volumes"
@@ -105,45 +211,90 @@ func toggleSchedule(verb, label, text string) Action {
 			if n := v.Get("volume"); n != "" {
 				args = append(args, "--rd", n)
 			}
-			return Call{Method: "PUT", Path: apiPath("remotes", v.Get("remote"), "backups", "schedule", v.Get("schedule"), verb), Body: v1.BackupSchedule{RscName: v.Get("volume")},
-				Command: command(args...)}, required(v, "schedule", "remote")
-		}}
+			return Call{
+				Method:  "PUT",
+				Path:    apiPath("remotes", v.Get("remote"), "backups", "schedule", v.Get("schedule"), verb),
+				Body:    v1.BackupSchedule{RscName: v.Get("volume")},
+				Command: command(args...),
+			}, required(v, "schedule", "remote")
+		},
+	}
 }
 
 func verifyBackup() Action {
-	return Action{Name: "verify-backup", Button: "Start restore test", Back: toProtection, Title: func(v url.Values) string { return "Verify the newest backup of " + v.Get("volume") },
-		Text:   "The backup is restored into a temporary volume, checked, and removed again. The volume itself is not affected.",
+	return Action{
+		Name:   "verify-backup",
+		Button: "Start restore test",
+		Back:   toProtection,
+		Title:  func(v url.Values) string { return "Verify the newest backup of " + v.Get("volume") },
+		Text: "The backup is restored into a temporary volume, checked, and removed again. " +
+			"The volume itself is not affected.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("remote")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "POST", Path: apiPath("remotes", v.Get("remote"), "backups", "verify"), Body: v1.BackupVerify{RscName: v.Get("volume"), Restore: true},
-				Command: command("linstor", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"), "--restore")}, nil
-		}}
+			return Call{
+				Method: "POST",
+				Path:   apiPath("remotes", v.Get("remote"), "backups", "verify"),
+				Body:   v1.BackupVerify{RscName: v.Get("volume"), Restore: true},
+				Command: command("linstor", "backup", "verify", v.Get("remote"), "--resource", v.Get("volume"),
+					"--restore"),
+			}, nil
+		},
+	}
 }
 
 func abortBackup() Action {
-	return Action{Name: "abort-backup", Button: "Abort transfers", Back: toProtection, Title: func(v url.Values) string { return "Abort the transfers of " + v.Get("volume") },
-		Text:   "Its running backups and restores on this remote are aborted, and their partial data is removed. Complete backups are kept.",
+	return Action{
+		Name:   "abort-backup",
+		Button: "Abort transfers",
+		Back:   toProtection,
+		Title:  func(v url.Values) string { return "Abort the transfers of " + v.Get("volume") },
+		Text: "Its running backups and restores on this remote are aborted, and their partial data is removed. " +
+			"Complete backups are kept.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("remote")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "POST", Path: apiPath("remotes", v.Get("remote"), "backups", "abort"), Body: v1.BackupAbort{RscName: v.Get("volume")},
-				Command: command("linstor", "backup", "abort", v.Get("remote"), v.Get("volume"))}, nil
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    apiPath("remotes", v.Get("remote"), "backups", "abort"),
+				Body:    v1.BackupAbort{RscName: v.Get("volume")},
+				Command: command("linstor", "backup", "abort", v.Get("remote"), v.Get("volume")),
+			}, nil
+		},
+	}
 }
 
 func deleteRemote() Action {
-	return Action{Name: "delete-remote", Button: "Delete remote", Back: toProtection, Title: func(v url.Values) string { return "Delete remote " + v.Get("remote") },
-		Text:   "Holdfast deletes the address and the keys of the remote and sends no more backups to it. Existing backups are not deleted.",
+	return Action{
+		Name:   "delete-remote",
+		Button: "Delete remote",
+		Back:   toProtection,
+		Title:  func(v url.Values) string { return "Delete remote " + v.Get("remote") },
+		Text: "Holdfast deletes the address and the keys of the remote and sends no more backups to it. " +
+			"Existing backups are not deleted.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("remote")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: "/v1/remotes?remote_name=" + url.QueryEscape(v.Get("remote")), Command: command("linstor", "remote", "delete", v.Get("remote"))}, nil
-		}}
+			return Call{
+				Method:  "DELETE",
+				Path:    "/v1/remotes?remote_name=" + url.QueryEscape(v.Get("remote")),
+				Command: command("linstor", "remote", "delete", v.Get("remote")),
+			}, nil
+		},
+	}
 }
 
 func deleteSchedule() Action {
-	return Action{Name: "delete-schedule", Button: "Delete schedule", Back: toProtection, Title: func(v url.Values) string { return "Delete schedule " + v.Get("schedule") },
+	return Action{
+		Name:   "delete-schedule",
+		Button: "Delete schedule",
+		Back:   toProtection,
+		Title:  func(v url.Values) string { return "Delete schedule " + v.Get("schedule") },
 		Text:   "The schedule creates no more backups. Existing backups are kept.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("schedule")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: apiPath("schedules", v.Get("schedule")), Command: command("linstor", "schedule", "delete", v.Get("schedule"))}, nil
-		}}
+			return Call{
+				Method:  "DELETE",
+				Path:    apiPath("schedules", v.Get("schedule")),
+				Command: command("linstor", "schedule", "delete", v.Get("schedule")),
+			}, nil
+		},
+	}
 }

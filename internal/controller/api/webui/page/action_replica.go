@@ -22,11 +22,21 @@ func candidateNodes(f Facts, volume string) []Option {
 }
 
 func addReplica() Action {
-	return Action{Name: "add-replica", Button: "Add replica", Title: func(v url.Values) string { return "Add a replica of " + volumeSubject(v) }, Back: toVolume, Split: splitBy("volume"),
-		Text: "The data is synchronized while the volume remains available.",
+	return Action{
+		Name:   "add-replica",
+		Button: "Add replica",
+		Title:  func(v url.Values) string { return "Add a replica of " + volumeSubject(v) },
+		Back:   toVolume,
+		Split:  splitBy("volume"),
+		Text:   "The data is synchronized while the volume remains available.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return []Field{hidden("volume"), {Name: "node", Label: "Node", Kind: "select",
-				Options: append([]Option{{"", "select automatically"}}, candidateNodes(f, v.Get("volume"))...), Help: "The plan shows why each node was selected or rejected."}}
+			return []Field{hidden("volume"), {
+				Name:    "node",
+				Label:   "Node",
+				Kind:    "select",
+				Options: append([]Option{{"", "select automatically"}}, candidateNodes(f, v.Get("volume"))...),
+				Help:    "The plan shows why each node was selected or rejected.",
+			}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			volume, node := v.Get("volume"), v.Get("node")
@@ -36,34 +46,57 @@ func addReplica() Action {
 					Body:    v1.AutoPlaceRequest{SelectFilter: &v1.AutoSelectFilter{AdditionalPlaceCount: &additional}},
 					Command: command("linstor", "resource", "create", volume, "--auto-place", "+1")}, nil
 			}
-			return Call{Method: "POST", Path: apiPath("resource-definitions", volume, "resources", node, "make-available"), Body: v1.ResourceMakeAvailable{Diskful: true},
-				Command: command("linstor", "resource", "make-available", node, volume, "--diskful")}, nil
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    apiPath("resource-definitions", volume, "resources", node, "make-available"),
+				Body:    v1.ResourceMakeAvailable{Diskful: true},
+				Command: command("linstor", "resource", "make-available", node, volume, "--diskful"),
+			}, nil
+		},
+	}
 }
 
 // makeDiskless removes the disk of a replica. The node can still use the volume over the network.
 func makeDiskless() Action {
-	return Action{Name: "make-diskless", Button: "Make diskless", Back: toVolume,
+	return Action{
+		Name:   "make-diskless",
+		Button: "Make diskless",
+		Back:   toVolume,
 		Title: func(v url.Values) string {
 			return "Make " + v.Get("volume") + " diskless on " + v.Get("node")
 		},
-		Text: "The node then reads and writes over the network. Its local data is destroyed once other replicas are known to be up to date.", Confirm: confirmLastReplica,
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
+		Text: "The node then reads and writes over the network. Its local data is destroyed once other replicas " +
+			"are known to be up to date.",
+		Confirm: confirmLastReplica,
+		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk", "diskless"),
-				Command: command("linstor", "resource", "toggle-disk", v.Get("node"), v.Get("volume"), "--diskless")}, nil
-		}}
+			return Call{
+				Method: "PUT",
+				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node"), "toggle-disk",
+					"diskless"),
+				Command: command("linstor", "resource", "toggle-disk", v.Get("node"), v.Get("volume"), "--diskless"),
+			}, nil
+		},
+	}
 }
 
 func removeReplica() Action {
-	return Action{Name: "remove-replica", Button: "Remove replica", Back: toVolume,
-		Title: func(v url.Values) string { return "Remove " + v.Get("volume") + " from " + v.Get("node") },
-		Text:  "The storage of the replica is destroyed, including any data that no other replica has.", Confirm: confirmLastReplica,
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
+	return Action{
+		Name:    "remove-replica",
+		Button:  "Remove replica",
+		Back:    toVolume,
+		Title:   func(v url.Values) string { return "Remove " + v.Get("volume") + " from " + v.Get("node") },
+		Text:    "The storage of the replica is destroyed, including any data that no other replica has.",
+		Confirm: confirmLastReplica,
+		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("node")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
-				Command: command("linstor", "resource", "delete", v.Get("node"), v.Get("volume"))}, nil
-		}}
+			return Call{
+				Method:  "DELETE",
+				Path:    apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("node")),
+				Command: command("linstor", "resource", "delete", v.Get("node"), v.Get("volume")),
+			}, nil
+		},
+	}
 }
 
 // confirmLastReplica requires the volume name as confirmation unless another usable replica has the same
@@ -92,11 +125,21 @@ func moveReplica() Action {
 		},
 		Text: "The replica is kept until the new replica is up to date.",
 		Fields: func(f Facts, v url.Values) []Field {
-			return []Field{hidden("volume"), hidden("node"), {Name: "to", Label: "Target node", Kind: "select", Options: candidateNodes(f, v.Get("volume"))}}
+			return []Field{hidden("volume"), hidden("node"), {
+				Name:    "to",
+				Label:   "Target node",
+				Kind:    "select",
+				Options: candidateNodes(f, v.Get("volume")),
+			}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk", v.Get("node")),
-				Command: command("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"), "--migrate-from", v.Get("node"))}, required(v, "to")
+			return Call{
+				Method: "PUT",
+				Path: apiPath("resource-definitions", v.Get("volume"), "resources", v.Get("to"), "migrate-disk",
+					v.Get("node")),
+				Command: command("linstor", "resource", "toggle-disk", v.Get("to"), v.Get("volume"), "--migrate-from",
+					v.Get("node")),
+			}, required(v, "to")
 		}}
 }
 
@@ -128,12 +171,18 @@ func heal() Action {
 			volume, survivor := v.Get("volume"), v.Get("survivor")
 			req, cmd := v1.DoctorRequest{Reconnect: true}, command("holdfast", "doctor", volume, "--reconnect")
 			if survivor != "" {
-				req, cmd = v1.DoctorRequest{Survivor: survivor}, command("holdfast", "doctor", volume, "--survivor", survivor)
+				req, cmd = v1.DoctorRequest{Survivor: survivor}, command("holdfast", "doctor", volume,
+					"--survivor", survivor)
 				if v.Get("keep") == "no" {
 					req.WithoutSnapshot = true
 					cmd += " --without-snapshot"
 				}
 			}
-			return Call{Method: "PUT", Path: apiPath("resource-definitions", volume, "doctor"), Body: req, Command: cmd}, nil
+			return Call{
+				Method:  "PUT",
+				Path:    apiPath("resource-definitions", volume, "doctor"),
+				Body:    req,
+				Command: cmd,
+			}, nil
 		}}
 }

@@ -35,30 +35,39 @@ type propOwner struct {
 
 func propOwners() map[string]propOwner {
 	return map[string]propOwner{
-		onController: {prop.Controller, "controller", nil, "POST", func(url.Values) string { return "/v1/controller/properties" },
+		onController: {prop.Controller, "controller", nil, "POST", func(url.Values) string {
+			return "/v1/controller/properties"
+		},
 			func(w *model.World, _ url.Values) map[string]string { return w.Props() }, toSettings},
-		"node": {prop.Node, "node", []string{"node"}, "PUT", func(v url.Values) string { return apiPath("nodes", v.Get("node")) },
+		"node": {prop.Node, "node", []string{"node"}, "PUT", func(v url.Values) string {
+			return apiPath("nodes", v.Get("node"))
+		},
 			func(w *model.World, v url.Values) map[string]string {
 				if n, ok := w.Nodes.Get(v.Get("node")); ok {
 					return n.Props
 				}
 				return nil
 			}, toNode},
-		"pool": {prop.StoragePool, "storage-pool", []string{"node", "pool"}, "PUT", func(v url.Values) string { return apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool")) },
+		"pool": {prop.StoragePool, "storage-pool", []string{"node", "pool"}, "PUT", func(v url.Values) string {
+			return apiPath("nodes", v.Get("node"), "storage-pools", v.Get("pool"))
+		},
 			func(w *model.World, v url.Values) map[string]string {
 				if p, ok := w.Pools.Get(v.Get("node"), v.Get("pool")); ok {
 					return p.Props
 				}
 				return nil
 			}, toStorage},
-		"group": {prop.ResourceGroup, "resource-group", []string{"group"}, "PUT", func(v url.Values) string { return apiPath("resource-groups", v.Get("group")) },
+		"group": {prop.ResourceGroup, "resource-group", []string{"group"}, "PUT", func(v url.Values) string {
+			return apiPath("resource-groups", v.Get("group"))
+		},
 			func(w *model.World, v url.Values) map[string]string {
 				if g, ok := w.Groups.Get(v.Get("group")); ok {
 					return g.Props
 				}
 				return nil
 			}, toGroups},
-		"volume": {prop.ResourceDefinition, "resource-definition", []string{"volume"}, "PUT", func(v url.Values) string { return apiPath("resource-definitions", v.Get("volume")) },
+		"volume": {prop.ResourceDefinition, "resource-definition", []string{"volume"}, "PUT",
+			func(v url.Values) string { return apiPath("resource-definitions", v.Get("volume")) },
 			func(w *model.World, v url.Values) map[string]string {
 				if d, ok := w.Definitions.Get(v.Get("volume")); ok {
 					return d.Props
@@ -77,14 +86,17 @@ func propOwnerOf(v url.Values) propOwner {
 
 // setProperty sets a property on any kind of object.
 func setProperty() Action {
-	return Action{Name: "set-property", Button: "Set property",
+	return Action{
+		Name:   "set-property",
+		Button: "Set property",
 		Title: func(v url.Values) string {
 			if o := propOwnerOf(v); o.noun != onController {
 				return "Set a property of " + objectName(v, o.fields)
 			}
 			return "Set a cluster property"
 		},
-		Text: "The most specific setting applies: the properties of a volume override those of its group, its node and the cluster.",
+		Text: "The most specific setting applies: the properties of a volume override those of its group, " +
+			"its node and the cluster.",
 		Back: func(v url.Values) Link { return propOwnerOf(v).back(v) },
 		Split: func(v url.Values) []url.Values {
 			if v.Get("on") != "volume" {
@@ -97,7 +109,10 @@ func setProperty() Action {
 			key, value := strings.TrimSpace(v.Get("key")), strings.TrimSpace(v.Get("value"))
 			invalid := required(v, "key")
 			if prop.IsSecret(key) {
-				invalid = append(invalid, FieldError{"key", "The value is a secret, which the web UI never displays. Set it on the command line."})
+				invalid = append(invalid,
+					FieldError{
+						"key", "The value is a secret, which the web UI never displays. Set it on the command line.",
+					})
 			}
 			o := propOwnerOf(v)
 			args := []string{"linstor", o.noun, "set-property"}
@@ -113,7 +128,8 @@ func setProperty() Action {
 				body, args = v1.ControllerPropsModify{DeleteProps: []string{key}}, args[:len(args)-1]
 			}
 			return Call{Method: o.method, Path: o.path(v), Body: body, Command: command(args...)}, invalid
-		}}
+		},
+	}
 }
 
 func objectName(v url.Values, fields []string) string {
@@ -133,21 +149,32 @@ func propertyFields(f Facts, v url.Values) []Field {
 	for _, name := range o.fields {
 		out = append(out, hidden(name))
 	}
-	key := Field{Name: "key", Label: "Property", Kind: "text", Help: "Type part of the name. Custom properties start with Aux/."}
+	key := Field{
+		Name:  "key",
+		Label: "Property",
+		Kind:  "text",
+		Help:  "Type part of the name. Custom properties start with Aux/.",
+	}
 	infos := prop.Infos(o.class)
 	for _, k := range prop.Keys(o.class) {
 		if i, ok := infos[k]; ok && !prop.IsSecret(k) {
 			key.Options = append(key.Options, Option{k, i.Info})
 		}
 	}
-	value := Field{Name: "value", Label: "Value", Kind: "text", Help: "Leave empty to use the inherited or default value."}
+	value := Field{
+		Name:  "value",
+		Label: "Value",
+		Kind:  "text",
+		Help:  "Leave empty to use the inherited or default value.",
+	}
 	k := strings.TrimSpace(v.Get("key"))
 	if prop.IsSecret(k) {
 		return append(out, key, secretField(value.Name, value.Label))
 	}
 	value.Value = o.props(f.World, v)[k]
 	if p, ok := prop.Find(o.class, k); ok && p.Help != "" {
-		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Rule.Description())+"; leave empty to use the inherited or default value."
+		key.Help, value.Help = p.Help+".", describe.Capitalize(p.Rule.Description())+
+			"; leave empty to use the inherited or default value."
 	}
 	return append(out, key, value)
 }
@@ -155,9 +182,17 @@ func propertyFields(f Facts, v url.Values) []Field {
 func secretField(name, label string) Field { return Field{Name: name, Label: label, Kind: "password"} }
 
 // passphraseAction returns an action on the master passphrase.
-func passphraseAction(name, button, title, text, method, subcommand string, body func(url.Values) any, fields ...Field) Action {
-	return Action{Name: name, Button: button, Text: text, SkipPlan: true, Back: toSettings, Title: func(url.Values) string { return title },
-		Fields: func(Facts, url.Values) []Field { return fields },
+func passphraseAction(
+	name, button, title, text, method, subcommand string, body func(url.Values) any, fields ...Field,
+) Action {
+	return Action{
+		Name:     name,
+		Button:   button,
+		Text:     text,
+		SkipPlan: true,
+		Back:     toSettings,
+		Title:    func(url.Values) string { return title },
+		Fields:   func(Facts, url.Values) []Field { return fields },
 		Call: func(v url.Values) (Call, []FieldError) {
 			var names []string
 			for _, f := range fields {
@@ -168,51 +203,94 @@ func passphraseAction(name, button, title, text, method, subcommand string, body
 				// The input is not visible, and a mistyped passphrase would make the data inaccessible.
 				invalid = []FieldError{{"again", "The passphrases do not match. Enter the new passphrase twice."}}
 			}
-			return Call{Method: method, Path: "/v1/encryption/passphrase", Body: body(v), Command: "linstor encryption " + subcommand}, invalid
-		}}
+			return Call{
+				Method:  method,
+				Path:    "/v1/encryption/passphrase",
+				Body:    body(v),
+				Command: "linstor encryption " + subcommand,
+			}, invalid
+		},
+	}
 }
 
 func unlock() Action {
-	return passphraseAction("unlock", "Unlock", "Enter the master passphrase", "Encrypted volumes become available once the passphrase is entered.", "PATCH", "enter-passphrase",
+	return passphraseAction("unlock", "Unlock", "Enter the master passphrase",
+		"Encrypted volumes become available once the passphrase is entered.", "PATCH", "enter-passphrase",
 		func(v url.Values) any { return v.Get("passphrase") }, secretField("passphrase", "Master passphrase"))
 }
 
 func createPassphrase() Action {
 	return passphraseAction("create-passphrase", "Set passphrase", "Set the master passphrase",
-		"The master passphrase protects the keys of encrypted volumes. Keep it safe: without it, their data is lost after the controller restarts.", "POST", "create-passphrase",
-		func(v url.Values) any { return v1.PassPhraseCreate{NewPassphrase: v.Get("new")} }, secretField("new", "Master passphrase"), secretField("again", "Repeat passphrase"))
+		"The master passphrase protects the keys of encrypted volumes. Keep it safe: without it, "+
+			"their data is lost after the controller restarts.", "POST", "create-passphrase",
+		func(v url.Values) any {
+			return v1.PassPhraseCreate{NewPassphrase: v.Get("new")}
+		}, secretField("new", "Master passphrase"), secretField("again", "Repeat passphrase"))
 }
 
 func changePassphrase() Action {
-	return passphraseAction("change-passphrase", "Change passphrase", "Change the master passphrase", "Volumes remain available, and their keys do not change.", "PUT", "modify-passphrase",
+	return passphraseAction("change-passphrase", "Change passphrase", "Change the master passphrase",
+		"Volumes remain available, and their keys do not change.", "PUT", "modify-passphrase",
 		func(v url.Values) any {
 			return v1.PassPhraseCreate{NewPassphrase: v.Get("new"), OldPassphrase: v.Get("old")}
 		},
-		secretField("old", "Current passphrase"), secretField("new", "New passphrase"), secretField("again", "Repeat new passphrase"))
+		secretField("old", "Current passphrase"), secretField("new", "New passphrase"),
+		secretField("again", "Repeat new passphrase"))
 }
 
 func logLevel() Action {
-	return Action{Name: "log-level", Button: "Set log level", Back: toSettings, Title: func(url.Values) string { return "Change the log level" },
-		Text: "The level applies until the process restarts.",
+	return Action{
+		Name:   "log-level",
+		Button: "Set log level",
+		Back:   toSettings,
+		Title:  func(url.Values) string { return "Change the log level" },
+		Text:   "The level applies until the process restarts.",
 		Fields: func(Facts, url.Values) []Field {
-			level := Field{Name: "level", Label: "Level", Kind: "select", Value: "INFO", Options: []Option{{"ERROR", "errors"}, {"WARN", "warnings"}, {"INFO", "info"},
-				{"DEBUG", "debug"}, {"TRACE", "trace"}}}
-			return []Field{level, {Name: "where", Label: "Apply to", Kind: "select", Options: []Option{{"", "the controller"}, {"all", "the controller and all satellites"}}}}
+			level := Field{
+				Name:  "level",
+				Label: "Level",
+				Kind:  "select",
+				Value: "INFO",
+				Options: []Option{{"ERROR", "errors"}, {"WARN", "warnings"}, {"INFO", "info"},
+					{"DEBUG", "debug"}, {"TRACE", "trace"}},
+			}
+			return []Field{level, {
+				Name:    "where",
+				Label:   "Apply to",
+				Kind:    "select",
+				Options: []Option{{"", "the controller"}, {"all", "the controller and all satellites"}},
+			}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
-			log, args := v1.ControllerConfigLog{Level: v1.LogLevel(v.Get("level"))}, []string{"linstor", "controller", "set-log-level"}
+			log, args := v1.ControllerConfigLog{Level: v1.LogLevel(v.Get("level"))}, []string{"linstor", "controller",
+				"set-log-level"}
 			if v.Get("where") == "all" {
 				log, args = v1.ControllerConfigLog{LevelGlobal: log.Level}, append(args, "--global")
 			}
-			return Call{Method: "PUT", Path: "/v1/controller/config", Body: v1.ControllerConfig{Log: &log}, Command: command(append(args, v.Get("level"))...)}, required(v, "level")
-		}}
+			return Call{
+				Method:  "PUT",
+				Path:    "/v1/controller/config",
+				Body:    v1.ControllerConfig{Log: &log},
+				Command: command(append(args, v.Get("level"))...),
+			}, required(v, "level")
+		},
+	}
 }
 
 func revokeToken() Action {
-	return Action{Name: "revoke-token", Button: "Revoke token", Back: toSettings, Title: func(v url.Values) string { return "Revoke token " + v.Get("token") },
+	return Action{
+		Name:   "revoke-token",
+		Button: "Revoke token",
+		Back:   toSettings,
+		Title:  func(v url.Values) string { return "Revoke token " + v.Get("token") },
 		Text:   "The token can no longer be used.",
 		Fields: func(Facts, url.Values) []Field { return []Field{hidden("token")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: apiPath("controller", "auth", "token", v.Get("token")), Command: command("holdfast", "token", "delete", v.Get("token"))}, nil
-		}}
+			return Call{
+				Method:  "DELETE",
+				Path:    apiPath("controller", "auth", "token", v.Get("token")),
+				Command: command("holdfast", "token", "delete", v.Get("token")),
+			}, nil
+		},
+	}
 }

@@ -14,8 +14,12 @@ func snapshotActions() []Action {
 }
 
 func takeSnapshot() Action {
-	return Action{Name: "take-snapshot", Button: "Take snapshot", Title: func(v url.Values) string { return "Take a snapshot of " + volumeSubject(v) }, Back: toVolume,
-		Text: "A snapshot preserves the current data on the same nodes. Writes are suspended briefly.",
+	return Action{
+		Name:   "take-snapshot",
+		Button: "Take snapshot",
+		Title:  func(v url.Values) string { return "Take a snapshot of " + volumeSubject(v) },
+		Back:   toVolume,
+		Text:   "A snapshot preserves the current data on the same nodes. Writes are suspended briefly.",
 		Fields: func(Facts, url.Values) []Field {
 			return []Field{hidden("volume"), {Name: "name", Label: "Name", Kind: "text"}}
 		},
@@ -24,9 +28,14 @@ func takeSnapshot() Action {
 			if all := v["volume"]; len(all) > 1 {
 				return multiSnapshotCall(n, all), required(v, "name")
 			}
-			return Call{Method: "POST", Path: apiPath("resource-definitions", v.Get("volume"), "snapshots"), Body: v1.Snapshot{Name: n},
-				Command: command("linstor", "snapshot", "create", v.Get("volume"), n)}, required(v, "name")
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshots"),
+				Body:    v1.Snapshot{Name: n},
+				Command: command("linstor", "snapshot", "create", v.Get("volume"), n),
+			}, required(v, "name")
+		},
+	}
 }
 
 // multiSnapshotCall returns the call that snapshots several volumes at the same point in time.
@@ -35,28 +44,52 @@ func multiSnapshotCall(name string, volumes []string) Call {
 	for _, volume := range volumes {
 		body.Snapshots = append(body.Snapshots, v1.Snapshot{Name: name, ResourceName: volume})
 	}
-	return Call{Method: "POST", Path: "/v1/actions/snapshot/multi", Body: body,
-		Command: command(append([]string{"linstor", "snapshot", "create-multiple", name, "--resource_names"}, volumes...)...)}
+	return Call{
+		Method: "POST",
+		Path:   "/v1/actions/snapshot/multi",
+		Body:   body,
+		Command: command(append([]string{"linstor", "snapshot", "create-multiple", name, "--resource_names"},
+			volumes...)...),
+	}
 }
 
 func deleteSnapshot() Action {
-	return Action{Name: "delete-snapshot", Button: "Delete snapshot", Title: func(v url.Values) string { return "Delete snapshot " + v.Get("snapshot") + " of " + v.Get("volume") }, Back: toVolume,
-		Text: "The volume is not changed. Data that exists only in the snapshot is lost.", Confirm: func(_ Facts, v url.Values) string { return v.Get("snapshot") },
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
+	return Action{
+		Name:    "delete-snapshot",
+		Button:  "Delete snapshot",
+		Title:   func(v url.Values) string { return "Delete snapshot " + v.Get("snapshot") + " of " + v.Get("volume") },
+		Back:    toVolume,
+		Text:    "The volume is not changed. Data that exists only in the snapshot is lost.",
+		Confirm: func(_ Facts, v url.Values) string { return v.Get("snapshot") },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
-				Command: command("linstor", "snapshot", "delete", v.Get("volume"), v.Get("snapshot"))}, nil
-		}}
+			return Call{
+				Method:  "DELETE",
+				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshots", v.Get("snapshot")),
+				Command: command("linstor", "snapshot", "delete", v.Get("volume"), v.Get("snapshot")),
+			}, nil
+		},
+	}
 }
 
 func rollBack() Action {
-	return Action{Name: "roll-back", Button: "Roll back volume", Title: func(v url.Values) string { return "Roll " + v.Get("volume") + " back to " + v.Get("snapshot") }, Back: toVolume,
-		Text: "All data written since the snapshot is lost. The volume must not be in use during the rollback.", Confirm: func(_ Facts, v url.Values) string { return v.Get("volume") },
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
+	return Action{
+		Name:    "roll-back",
+		Button:  "Roll back volume",
+		Title:   func(v url.Values) string { return "Roll " + v.Get("volume") + " back to " + v.Get("snapshot") },
+		Back:    toVolume,
+		Text:    "All data written since the snapshot is lost. The volume must not be in use during the rollback.",
+		Confirm: func(_ Facts, v url.Values) string { return v.Get("volume") },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume"), hidden("snapshot")} },
 		Call: func(v url.Values) (Call, []FieldError) {
-			return Call{Method: "POST", Path: apiPath("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")), Body: v1.SnapshotRollback{},
-				Command: command("linstor", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot"))}, nil
-		}}
+			return Call{
+				Method:  "POST",
+				Path:    apiPath("resource-definitions", v.Get("volume"), "snapshot-rollback", v.Get("snapshot")),
+				Body:    v1.SnapshotRollback{},
+				Command: command("linstor", "snapshot", "rollback", v.Get("volume"), v.Get("snapshot")),
+			}, nil
+		},
+	}
 }
 
 // toNewVolume returns the link to the volume that a form creates from another volume.
@@ -68,9 +101,12 @@ func toNewVolume(v url.Values) Link {
 }
 
 func clone() Action {
-	return Action{Name: "clone", Button: "Clone volume", Title: func(v url.Values) string { return "Clone " + v.Get("volume") },
-		Text: "A clone is a new volume with the same data. The source volume remains available.",
-		Back: toNewVolume,
+	return Action{
+		Name:   "clone",
+		Button: "Clone volume",
+		Title:  func(v url.Values) string { return "Clone " + v.Get("volume") },
+		Text:   "A clone is a new volume with the same data. The source volume remains available.",
+		Back:   toNewVolume,
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hidden("volume"),
 				Field{Name: "name", Label: "Name of the new volume", Kind: "text"})
@@ -81,12 +117,18 @@ func clone() Action {
 					Body:    v1.ResourceDefinitionCloneRequest{Name: n, Node: v.Get("node")},
 					Command: command("linstor", "resource-definition", "clone", v.Get("volume"), n) + nodeOption(v)},
 				required(v, "name")
-		}}
+		},
+	}
 }
 
 func backUp() Action {
-	return Action{Name: "back-up", Button: "Start backup", Title: func(v url.Values) string { return "Back up " + volumeSubject(v) }, Back: toProtection, Split: splitBy("volume"),
-		Text: "A snapshot is taken and uploaded. Only the changes since the last backup are transferred.",
+	return Action{
+		Name:   "back-up",
+		Button: "Start backup",
+		Title:  func(v url.Values) string { return "Back up " + volumeSubject(v) },
+		Back:   toProtection,
+		Split:  splitBy("volume"),
+		Text:   "A snapshot is taken and uploaded. Only the changes since the last backup are transferred.",
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hidden("volume"), remoteField(f))
 		},
@@ -95,7 +137,8 @@ func backUp() Action {
 					Body:    v1.BackupCreate{RscName: v.Get("volume"), NodeName: v.Get("node")},
 					Command: command("linstor", "backup", "create", v.Get("remote"), v.Get("volume")) + nodeOption(v)},
 				required(v, "remote")
-		}}
+		},
+	}
 }
 
 // remoteField returns a field for selecting an S3 remote.

@@ -26,7 +26,12 @@ func createPool() Action {
 		},
 		Text: "The entire device becomes a storage pool. It must be empty, which Holdfast verifies again.",
 		Fields: func(Facts, url.Values) []Field {
-			return []Field{hidden("device"), {Name: "name", Label: "Name of the storage pool", Kind: "text", Help: "Use the same name on all nodes whose pools a resource group may choose from."},
+			return []Field{hidden("device"), {
+				Name:  "name",
+				Label: "Name of the storage pool",
+				Kind:  "text",
+				Help:  "Use the same name on all nodes whose pools a resource group may choose from.",
+			},
 				{Name: "kind", Label: "Kind", Kind: "select", Options: poolKinds()}}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
@@ -35,10 +40,19 @@ func createPool() Action {
 				deviceNode, path, _ := strings.Cut(d, ":")
 				node, devices = deviceNode, append(devices, path)
 			}
-			args := append([]string{"linstor", "physical-storage", "create-device-pool", strings.ReplaceAll(strings.ToLower(v.Get("kind")), "_", ""), node}, devices...)
-			return Call{Method: "POST", Path: apiPath("physical-storage", node),
-				Body:    v1.PhysicalStorageCreate{ProviderKind: v1.ProviderKind(v.Get("kind")), DevicePaths: devices, PoolName: n, WithStoragePool: &v1.PhysicalStorageStoragePoolCreate{Name: n}},
-				Command: command(append(args, "--pool-name", n, "--storage-pool", n)...)}, required(v, "name", "device")
+			args := append([]string{"linstor", "physical-storage", "create-device-pool",
+				strings.ReplaceAll(strings.ToLower(v.Get("kind")), "_", ""), node}, devices...)
+			return Call{
+				Method: "POST",
+				Path:   apiPath("physical-storage", node),
+				Body: v1.PhysicalStorageCreate{
+					ProviderKind:    v1.ProviderKind(v.Get("kind")),
+					DevicePaths:     devices,
+					PoolName:        n,
+					WithStoragePool: &v1.PhysicalStorageStoragePoolCreate{Name: n},
+				},
+				Command: command(append(args, "--pool-name", n, "--storage-pool", n)...),
+			}, required(v, "name", "device")
 		}}
 }
 

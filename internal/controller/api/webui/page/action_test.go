@@ -27,18 +27,51 @@ func TestCalls(t *testing.T) {
 		form   url.Values
 		want   []string
 	}{
-		"one volume":                  {"grow", url.Values{"volume": {"web"}, "size": {"2G"}}, []string{"linstor volume-definition set-size web 0 2GiB"}},
-		"several volumes":             {"grow", url.Values{"volume": {"web", "mail"}, "size": {"2G"}}, []string{"linstor volume-definition set-size web 0 2GiB", "linstor volume-definition set-size mail 0 2GiB"}},
-		"multi-volume snapshot":       {"take-snapshot", url.Values{"volume": {"web", "mail"}, "name": {"s"}}, []string{"linstor snapshot create-multiple s --resource_names web mail"}},
-		"disks by node":               {"create-pool", url.Values{"device": {"a:/dev/sdb", "b:/dev/sdb", "a:/dev/sdc"}, "name": {"ssd"}, "kind": {"LVM_THIN"}}, []string{"linstor physical-storage create-device-pool lvmthin a /dev/sdb /dev/sdc --pool-name ssd --storage-pool ssd", "linstor physical-storage create-device-pool lvmthin b /dev/sdb --pool-name ssd --storage-pool ssd"}},
-		"duplicate volume":            {"add-replica", url.Values{"volume": {"web", "WEB"}}, []string{"linstor resource create web --auto-place +1"}},
-		"quoted":                      {"grow", url.Values{"volume": {"a'; $(reboot)"}, "size": {"2G"}}, []string{`linstor volume-definition set-size 'a'\''; $(reboot)' 0 2GiB`}},
-		"option as a name":            {"delete-volume", url.Values{"volume": {"--controllers=evil.example"}}, []string{""}},
-		"option in a list":            {"create-pool", url.Values{"device": {"a:--controllers=evil.example"}, "name": {"ssd"}}, []string{""}},
+		"one volume": {"grow", url.Values{
+			"volume": {"web"},
+			"size":   {"2G"},
+		}, []string{"linstor volume-definition set-size web 0 2GiB"}},
+		"several volumes": {"grow", url.Values{
+			"volume": {"web", "mail"},
+			"size":   {"2G"},
+		}, []string{"linstor volume-definition set-size web 0 2GiB", "linstor volume-definition set-size mail 0 2GiB"}},
+		"multi-volume snapshot": {"take-snapshot", url.Values{
+			"volume": {"web", "mail"},
+			"name":   {"s"},
+		}, []string{"linstor snapshot create-multiple s --resource_names web mail"}},
+		"disks by node": {"create-pool", url.Values{
+			"device": {"a:/dev/sdb", "b:/dev/sdb", "a:/dev/sdc"},
+			"name":   {"ssd"},
+			"kind":   {"LVM_THIN"},
+		}, []string{
+			"linstor physical-storage create-device-pool lvmthin a /dev/sdb /dev/sdc --pool-name ssd " +
+				"--storage-pool ssd",
+			"linstor physical-storage create-device-pool lvmthin b /dev/sdb --pool-name ssd --storage-pool ssd",
+		}},
+		"duplicate volume": {"add-replica", url.Values{"volume": {"web", "WEB"}},
+			[]string{"linstor resource create web --auto-place +1"}},
+		"quoted": {"grow", url.Values{
+			"volume": {"a'; $(reboot)"},
+			"size":   {"2G"},
+		}, []string{`linstor volume-definition set-size 'a'\''; $(reboot)' 0 2GiB`}},
+		"option as a name": {"delete-volume", url.Values{"volume": {"--controllers=evil.example"}},
+			[]string{""}},
+		"option in a list": {"create-pool", url.Values{
+			"device": {"a:--controllers=evil.example"},
+			"name":   {"ssd"},
+		}, []string{""}},
 		"terminal control characters": {"delete-volume", url.Values{"volume": {"a\x15\rreboot\r"}}, []string{""}},
 		"backslash":                   {"delete-volume", url.Values{"volume": {`a\'; reboot; '`}}, []string{""}},
-		"option as a value":           {"set-property", url.Values{"key": {"StorDriver/LvcreateOptions"}, "value": {"-K"}}, []string{"linstor controller set-property -- StorDriver/LvcreateOptions -K"}},
-		"settings":                    {"set-property", url.Values{"on": {"volume"}, "volume": {"web", "mail"}, "key": {"Aux/team"}}, []string{"linstor resource-definition set-property web Aux/team", "linstor resource-definition set-property mail Aux/team"}},
+		"option as a value": {"set-property", url.Values{
+			"key":   {"StorDriver/LvcreateOptions"},
+			"value": {"-K"},
+		}, []string{"linstor controller set-property -- StorDriver/LvcreateOptions -K"}},
+		"settings": {"set-property", url.Values{
+			"on":     {"volume"},
+			"volume": {"web", "mail"},
+			"key":    {"Aux/team"},
+		}, []string{"linstor resource-definition set-property web Aux/team",
+			"linstor resource-definition set-property mail Aux/team"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -156,7 +189,11 @@ func TestFirstVolumeStep(t *testing.T) {
 		pools("a")(tx)
 		tx.PutGroup(&model.Group{Name: "single", Filter: v1.AutoSelectFilter{PlaceCount: &one}})
 	}
-	for want, w := range map[string]*model.World{"/do/spawn": newWorld(pools("a", "b")), "/do/add-group?name=single&replicas=1": newWorld(pools("a")), "/do/spawn?group=single": newWorld(single)} {
+	for want, w := range map[string]*model.World{
+		"/do/spawn":                            newWorld(pools("a", "b")),
+		"/do/add-group?name=single&replicas=1": newWorld(pools("a")),
+		"/do/spawn?group=single":               newWorld(single),
+	} {
 		if got := firstVolumeStep(w).Action.Href; got != want {
 			t.Errorf("the step links to %s, want %s", got, want)
 		}
@@ -192,8 +229,11 @@ func TestHeadline(t *testing.T) {
 		"1 of 2 volumes is degraded.":                {State: alerts.StateDegraded},
 		"1 of 3 volumes has no replica on any node.": {State: alerts.StateEmpty},
 	} {
-		f := Facts{World: model.NewWorld(), Status: v1.ClusterStatus{Resources: v1.ResourceCounts{Total: 2, Degraded: 1}},
-			VolumeHealth: map[*model.Definition]alerts.Health{{Volumes: []model.VolumeDefinition{{}}}: h}}
+		f := Facts{
+			World:        model.NewWorld(),
+			Status:       v1.ClusterStatus{Resources: v1.ResourceCounts{Total: 2, Degraded: 1}},
+			VolumeHealth: map[*model.Definition]alerts.Health{{Volumes: []model.VolumeDefinition{{}}}: h},
+		}
 		if got, _ := headline(f); got.Text != want {
 			t.Errorf("got %q, want %q", got.Text, want)
 		}

@@ -24,7 +24,11 @@ func spawn() Action {
 			return Link{"Volumes", "/volumes"}
 		},
 		Fields: func(f Facts, _ url.Values) []Field {
-			return []Field{{Name: "name", Label: "Name", Kind: "text"}, {Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
+			return []Field{{
+				Name:  "name",
+				Label: "Name",
+				Kind:  "text",
+			}, {Name: "size", Label: "Size", Kind: "size", Help: "For example, 20G or 500M"}, groupField(f)}
 		},
 		Call: func(v url.Values) (Call, []FieldError) {
 			invalid := required(v, "name", "size", "group")
@@ -32,9 +36,16 @@ func spawn() Action {
 			if err != nil && v.Get("size") != "" {
 				invalid = append(invalid, FieldError{"size", describe.Capitalize(err.Error()) + "."})
 			}
-			return Call{Method: "POST", Path: apiPath("resource-groups", v.Get("group"), "spawn"),
-				Body:    v1.ResourceGroupSpawn{ResourceDefinitionName: strings.TrimSpace(v.Get("name")), VolumeSizes: []int64{kib}},
-				Command: command("linstor", "resource-group", "spawn-resources", v.Get("group"), strings.TrimSpace(v.Get("name")), sizeArg(kib))}, invalid
+			return Call{
+				Method: "POST",
+				Path:   apiPath("resource-groups", v.Get("group"), "spawn"),
+				Body: v1.ResourceGroupSpawn{
+					ResourceDefinitionName: strings.TrimSpace(v.Get("name")),
+					VolumeSizes:            []int64{kib},
+				},
+				Command: command("linstor", "resource-group", "spawn-resources", v.Get("group"),
+					strings.TrimSpace(v.Get("name")), sizeArg(kib)),
+			}, invalid
 		}}
 }
 
@@ -60,8 +71,13 @@ func sizeArg(kib int64) string {
 }
 
 func grow() Action {
-	return Action{Name: "grow", Button: "Grow volume", Title: func(v url.Values) string { return "Grow " + volumeSubject(v) }, Back: toVolume, Split: splitBy("volume"),
-		Text: "The volume remains available. A file system on it must be grown afterwards.",
+	return Action{
+		Name:   "grow",
+		Button: "Grow volume",
+		Title:  func(v url.Values) string { return "Grow " + volumeSubject(v) },
+		Back:   toVolume,
+		Split:  splitBy("volume"),
+		Text:   "The volume remains available. A file system on it must be grown afterwards.",
 		Fields: func(f Facts, v url.Values) []Field {
 			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or 500M"}
 			out := []Field{hidden("volume"), size}
@@ -90,9 +106,14 @@ func grow() Action {
 			if number == "" {
 				number = "0"
 			}
-			return Call{Method: "PUT", Path: apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number), Body: v1.VolumeDefinitionModify{SizeKiB: &kib},
-				Command: command("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib))}, invalid
-		}}
+			return Call{
+				Method:  "PUT",
+				Path:    apiPath("resource-definitions", v.Get("volume"), "volume-definitions", number),
+				Body:    v1.VolumeDefinitionModify{SizeKiB: &kib},
+				Command: command("linstor", "volume-definition", "set-size", v.Get("volume"), number, sizeArg(kib)),
+			}, invalid
+		},
+	}
 }
 
 // confirmDeletion returns the confirmation text: the volume name, or the word "delete" for several volumes.
@@ -105,12 +126,18 @@ func confirmDeletion(_ Facts, v url.Values) string {
 }
 
 func deleteVolume() Action {
-	return Action{Name: "delete-volume", Button: "Delete with all data", Title: func(v url.Values) string { return "Delete " + volumeSubject(v) }, Split: splitBy("volume"),
-		Text: "All replicas and their data are destroyed. This cannot be undone.", Confirm: confirmDeletion,
-		Back:   func(url.Values) Link { return Link{"Volumes", "/volumes"} },
-		Fields: func(Facts, url.Values) []Field { return []Field{hidden("volume")} },
+	return Action{
+		Name:    "delete-volume",
+		Button:  "Delete with all data",
+		Title:   func(v url.Values) string { return "Delete " + volumeSubject(v) },
+		Split:   splitBy("volume"),
+		Text:    "All replicas and their data are destroyed. This cannot be undone.",
+		Confirm: confirmDeletion,
+		Back:    func(url.Values) Link { return Link{"Volumes", "/volumes"} },
+		Fields:  func(Facts, url.Values) []Field { return []Field{hidden("volume")} },
 		Call: func(v url.Values) (Call, []FieldError) {
 			return Call{Method: "DELETE", Path: apiPath("resource-definitions", v.Get("volume")),
 				Command: command("linstor", "resource-definition", "delete", v.Get("volume"))}, nil
-		}}
+		},
+	}
 }

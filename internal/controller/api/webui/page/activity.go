@@ -63,7 +63,11 @@ const (
 
 // ShowActivity builds the activity page.
 func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, filter ActivityFilter) Activity {
-	out := Activity{Filter: filter, Running: activeTransfers(f, filter.Text), Periods: []Option{{"", "all time"}, {"1h", "last hour"}, {"24h", "last day"}, {"168h", "last week"}}}
+	out := Activity{
+		Filter:  filter,
+		Running: activeTransfers(f, filter.Text),
+		Periods: []Option{{"", "all time"}, {"1h", "last hour"}, {"24h", "last day"}, {"168h", "last week"}},
+	}
 	for _, n := range f.Status.Alerts {
 		if len(out.Alerts) < activityChanges && filter.matches(n.Resource+" "+n.Node+" "+n.Message) {
 			out.Alerts = append(out.Alerts, alertRow(n))
@@ -76,7 +80,7 @@ func ShowActivity(f Facts, journal []v1.JournalEntry, reports []v1.ErrorReport, 
 	}
 	start := filter.start(f.Now)
 	for _, e := range journal {
-		if e.Time.Before(start) || !filter.All && !isUserChange(e) {
+		if e.Time.Before(start) || (!filter.All && !isUserChange(e)) {
 			continue
 		}
 		c := newChange(f.World, e)

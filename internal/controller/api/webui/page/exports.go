@@ -20,8 +20,15 @@ type ExportRow struct {
 func ShowExports(f Facts) Exports {
 	var out Exports
 	for t := range f.World.Targets.All {
-		row := ExportRow{Name: t.ID, Kind: string(t.Kind), Volume: t.Definition, Node: gateway.ActiveNode(f.World, t), Addresses: And(t.Addresses), Stopped: t.Stopped,
-			Label: Label{ToneQuiet, "good", "served"}}
+		row := ExportRow{
+			Name:      t.ID,
+			Kind:      string(t.Kind),
+			Volume:    t.Definition,
+			Node:      gateway.ActiveNode(f.World, t),
+			Addresses: And(t.Addresses),
+			Stopped:   t.Stopped,
+			Label:     Label{ToneQuiet, "good", "served"},
+		}
 		switch {
 		case t.Stopped:
 			row.Label = Label{ToneQuiet, "none", "stopped"}
@@ -35,5 +42,9 @@ func ShowExports(f Facts) Exports {
 
 // Protocol returns the display name of the export's protocol.
 func (r ExportRow) Protocol() string {
-	return map[string]string{string(model.TargetISCSI): "iSCSI", string(model.TargetNFS): "NFS", string(model.TargetNVMe): "NVMe/TCP"}[r.Kind]
+	return map[string]string{
+		string(model.TargetISCSI): "iSCSI",
+		string(model.TargetNFS):   "NFS",
+		string(model.TargetNVMe):  "NVMe/TCP",
+	}[r.Kind]
 }

@@ -79,5 +79,6 @@ type Frame struct {
 
 // Nav returns the navigation entries.
 func Nav() []Link {
-	return []Link{{"Overview", "/"}, {"Volumes", "/volumes"}, {"Nodes", "/nodes"}, {"Storage", "/storage"}, {"Groups", "/groups"}, {"Protection", "/protection"}, {"Activity", "/activity"}}
+	return []Link{{"Overview", "/"}, {"Volumes", "/volumes"}, {"Nodes", "/nodes"}, {"Storage", "/storage"},
+		{"Groups", "/groups"}, {"Protection", "/protection"}, {"Activity", "/activity"}}
 }

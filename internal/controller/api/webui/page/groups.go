@@ -25,7 +25,12 @@ type GroupRow struct {
 func ShowGroups(f Facts) Groups {
 	var out Groups
 	for g := range f.World.Groups.All {
-		row := GroupRow{Name: g.Name, Policy: describePolicy(g), Description: g.Description, Default: model.Key(g.Name) == model.Key(model.DefaultGroup)}
+		row := GroupRow{
+			Name:        g.Name,
+			Policy:      describePolicy(g),
+			Description: g.Description,
+			Default:     model.Key(g.Name) == model.Key(model.DefaultGroup),
+		}
 		violations := placement.ViolationChecker(f.World, g)
 		for d := range f.World.DefinitionsOf(g.Name) {
 			row.Volumes++
@@ -51,7 +56,8 @@ func describePolicy(g *model.Group) string {
 	for _, p := range []struct {
 		prefix string
 		list   []string
-	}{{"in storage pool ", requiredPools(g)}, {"on ", f.NodeNameList}, {"on nodes with different ", trimAux(f.ReplicasOnDifferent)}, {"on nodes with the same ", trimAux(f.ReplicasOnSame)},
+	}{{"in storage pool ", requiredPools(g)}, {"on ", f.NodeNameList}, {"on nodes with different ",
+		trimAux(f.ReplicasOnDifferent)}, {"on nodes with the same ", trimAux(f.ReplicasOnSame)},
 		{"not with ", f.NotPlaceWithRsc}, {"layers ", f.LayerStack}} {
 		if len(p.list) > 0 {
 			parts = append(parts, p.prefix+And(p.list))

@@ -51,17 +51,28 @@ func headline(f Facts) (Label, string) {
 		return Label{ToneAttention, "unknown",
 			sentence(r.Unknown, "is in an unknown state", "are in an unknown state")}, nodesOnline
 	case extra.empty > 0:
-		return Label{ToneAttention, "attention", sentence(extra.empty, "has no replica on any node", "have no replica on any node")}, nodesOnline
+		return Label{
+			ToneAttention, "attention",
+			sentence(extra.empty, "has no replica on any node", "have no replica on any node"),
+		}, nodesOnline
 	case r.Degraded > 0:
-		return Label{ToneAttention, "attention", sentence(r.Degraded, "is degraded", "are degraded")}, "All data is accessible. " + nodesOnline
+		return Label{
+			ToneAttention, "attention", sentence(r.Degraded, "is degraded", "are degraded"),
+		}, "All data is accessible. " + nodesOnline
 	case r.Unreplicated > 0:
-		return Label{ToneAttention, "attention", sentence(r.Unreplicated, "is not replicated", "are not replicated")}, nodesOnline
+		return Label{
+			ToneAttention, "attention", sentence(r.Unreplicated, "is not replicated", "are not replicated"),
+		}, nodesOnline
 	case r.Pending > 0 && f.World.ControllerStatus().SafeModeReason != "":
-		return Label{ToneUnknown, "unknown", "The state of the volumes is unknown."}, "The controller is in safe mode and sends no instructions to the nodes."
+		return Label{
+			ToneUnknown, "unknown", "The state of the volumes is unknown.",
+		}, "The controller is in safe mode and sends no instructions to the nodes."
 	case r.Pending > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting for %s to report.", Count(n.Pending, "node"))}, nodesOnline
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("Waiting for %s to report.",
+			Count(n.Pending, "node"))}, nodesOnline
 	case r.Syncing > 0:
-		return Label{ToneWorking, "working", fmt.Sprintf("All data is accessible; %s %s syncing.", Count(r.Syncing, "volume"), isOrAre(r.Syncing))}, nodesOnline
+		return Label{ToneWorking, "working", fmt.Sprintf("All data is accessible; %s %s syncing.",
+			Count(r.Syncing, "volume"), isOrAre(r.Syncing))}, nodesOnline
 	case total == 1:
 		return Label{ToneQuiet, "good", "The volume is healthy."}, nodesOnline
 	}

@@ -42,13 +42,17 @@ func recentChanges(w *model.World, journal []v1.JournalEntry, limit int) []Chang
 
 // isUserChange reports whether a user requested a change. The API records the client address in the actor.
 func isUserChange(e v1.JournalEntry) bool {
-	return slices.ContainsFunc(e.Actors, func(a string) bool { return strings.HasPrefix(a, "rest ") || strings.Contains(a, " at ") })
+	return slices.ContainsFunc(e.Actors, func(a string) bool {
+		return strings.HasPrefix(a, "rest ") || strings.Contains(a, " at ")
+	})
 }
 
 // kindNames returns pairs of stored object kinds and their display names, most significant first.
 func kindNames() [][2]string {
-	return [][2]string{{"node", "node"}, {"resource-definition", "volume"}, {"snapshot-definition", "snapshot"}, {"resource", "replica"},
-		{"resource-group", "group"}, {"storage-pool", "storage pool"}, {"gateway-target", "export"}, {"transfer", "backup of"}, {"schedule", "schedule"},
+	return [][2]string{{"node", "node"}, {"resource-definition", "volume"}, {"snapshot-definition", "snapshot"},
+		{"resource", "replica"},
+		{"resource-group", "group"}, {"storage-pool", "storage pool"}, {"gateway-target", "export"},
+		{"transfer", "backup of"}, {"schedule", "schedule"},
 		{"remote", "remote"}, {"token", "token"}, {"external-file", "file"}, {"controller", "settings"}}
 }
 

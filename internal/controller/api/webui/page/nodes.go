@@ -76,7 +76,9 @@ func ShowNodes(f Facts, filter Filter) Nodes {
 		all = append(all, row)
 	}
 	if filter.Sort != "name" {
-		slices.SortStableFunc(all, func(a, b NodeRow) int { return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone)) })
+		slices.SortStableFunc(all, func(a, b NodeRow) int {
+			return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone))
+		})
 	}
 	out.Found = len(all)
 	first, last := out.Pages.paginate(filter, len(all))
@@ -132,8 +134,15 @@ func poolsOn(w *model.World, node string) []PoolRow {
 }
 
 func poolRow(w *model.World, p *model.Pool) PoolRow {
-	out := PoolRow{Node: p.Node, Name: p.Name, Kind: string(p.Kind), Thin: p.Thin(), Tone: ToneQuiet, Backing: p.Props[model.KeyPoolBacking],
-		ReservedKiB: w.PoolReservation(p.Node, p.Name).ReservedKiB}
+	out := PoolRow{
+		Node:        p.Node,
+		Name:        p.Name,
+		Kind:        string(p.Kind),
+		Thin:        p.Thin(),
+		Tone:        ToneQuiet,
+		Backing:     p.Props[model.KeyPoolBacking],
+		ReservedKiB: w.PoolReservation(p.Node, p.Name).ReservedKiB,
+	}
 	for range w.ResourcesIn(p.Node, p.Name) {
 		out.Replicas++
 	}
@@ -201,7 +210,14 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	if !ok {
 		return Node{}, false
 	}
-	out := Node{Type: strings.ToLower(string(n.Type)), Interfaces: n.Interfaces, Active: n.Active, Evacuating: n.Evacuating, Evicted: n.Evicted, InMaintenance: isInMaintenance(n)}
+	out := Node{
+		Type:          strings.ToLower(string(n.Type)),
+		Interfaces:    n.Interfaces,
+		Active:        n.Active,
+		Evacuating:    n.Evacuating,
+		Evicted:       n.Evicted,
+		InMaintenance: isInMaintenance(n),
+	}
 	out.Name, out.Label, out.Replicas, out.Pools = n.Name, nodeLabel(w, n), w.ResourceCount(n.Name), poolsOn(w, n.Name)
 	if i, ok := n.SatelliteAddress(); ok {
 		out.Address = i.Address
@@ -209,11 +225,13 @@ func ShowNode(f Facts, name string, journal []v1.JournalEntry) (Node, bool) {
 	if st, ok := w.NodeStatus.Get(n.Name); ok {
 		out.Host = st.Host
 		if st.State != model.ConnOnline {
-			out.Since, out.OfflineReason, out.Fix = st.Since, describe.Capitalize(describe.OfflineReason(w, n.Name)), describe.OfflineCorrection(w, n.Name)
+			out.Since, out.OfflineReason, out.Fix = st.Since, describe.Capitalize(describe.OfflineReason(w, n.Name)),
+				describe.OfflineCorrection(w, n.Name)
 		}
 		if st.Host != nil {
 			for _, feature := range slices.Sorted(maps.Keys(st.Host.UnsupportedReasons)) {
-				out.Unsupported = append(out.Unsupported, UnsupportedFeature{feature, st.Host.UnsupportedReasons[feature]})
+				out.Unsupported = append(out.Unsupported,
+					UnsupportedFeature{feature, st.Host.UnsupportedReasons[feature]})
 			}
 		}
 	}
@@ -234,9 +252,16 @@ func (n *Node) addVolumes(f Facts) {
 			continue
 		}
 		state := replicaState(w, r, f.health(d))
-		n.Volumes = append(n.Volumes, NodeVolume{Name: d.Name, Label: state.Label, Pool: state.Pool, InUse: state.InUse})
+		n.Volumes = append(n.Volumes, NodeVolume{
+			Name:  d.Name,
+			Label: state.Label,
+			Pool:  state.Pool,
+			InUse: state.InUse,
+		})
 	}
-	slices.SortStableFunc(n.Volumes, func(a, b NodeVolume) int { return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone)) })
+	slices.SortStableFunc(n.Volumes, func(a, b NodeVolume) int {
+		return cmp.Compare(severity(a.Label.Tone), severity(b.Label.Tone))
+	})
 	n.More = max(0, len(n.Volumes)-maxNodeVolumes)
 	n.Volumes = n.Volumes[:len(n.Volumes)-n.More]
 }
@@ -255,7 +280,11 @@ func failureOutcome(x alerts.FailureImpact, replicas int, offline bool) Label {
 	case len(x.NoQuorum) > 0:
 		return Label{ToneAttention, "attention", Count(len(x.NoQuorum), "volume") + " would not be writable" + until}
 	case len(x.InUse) > 0:
-		return Label{ToneQuiet, "good", fmt.Sprintf("All data remains accessible, but the applications that use %s on this node would have to be started on another node.", Count(len(x.InUse), "volume"))}
+		return Label{
+			ToneQuiet, "good",
+			fmt.Sprintf("All data remains accessible, but the applications that use %s on this node would have to be "+
+				"started on another node.", Count(len(x.InUse), "volume")),
+		}
 	}
 	return Label{ToneQuiet, "good", "All data remains accessible."}
 }

@@ -49,7 +49,11 @@ type AlertRow struct {
 
 // ShowOverview builds the overview. The journal must be ordered newest first.
 func ShowOverview(f Facts, journal []v1.JournalEntry) Overview {
-	out := Overview{Running: activeTransfers(f, ""), Capacity: capacity(f.World), Recent: recentChanges(f.World, journal, overviewRecent)}
+	out := Overview{
+		Running:  activeTransfers(f, ""),
+		Capacity: capacity(f.World),
+		Recent:   recentChanges(f.World, journal, overviewRecent),
+	}
 	out.Headline, out.Summary = headline(f)
 	for _, alert := range f.Status.Alerts[:min(overviewAlerts, len(f.Status.Alerts))] {
 		out.Alerts = append(out.Alerts, alertRow(alert))
@@ -93,7 +97,10 @@ func alertAction(alert v1.Alert, subject Link) Link {
 		return Link{"Enter passphrase", "/settings"}
 	case strings.HasPrefix(alert.Command, backupCommand) && alert.Resource != "":
 		remote, _, _ := strings.Cut(strings.TrimPrefix(alert.Command, backupCommand), " ")
-		return Link{"Retry backup", "/do/back-up?" + url.Values{"volume": {alert.Resource}, "remote": {remote}}.Encode()}
+		return Link{"Retry backup", "/do/back-up?" + url.Values{
+			"volume": {alert.Resource},
+			"remote": {remote},
+		}.Encode()}
 	case alert.Kind == v1.AlertBackup && alert.Node == "":
 		return Link{"View backups", "/protection?q=" + url.QueryEscape(alert.Resource)}
 	case alert.ResourceGroup != "":
@@ -110,8 +117,10 @@ func alertAction(alert v1.Alert, subject Link) Link {
 
 func alertLabel(alert v1.Alert) Label {
 	texts := map[string]string{v1.AlertSplit: "Disconnected", v1.AlertUnreachable: "Unavailable",
-		v1.AlertSuspended: "I/O suspended", v1.AlertLocked: "Locked", v1.AlertSafeMode: "Safe mode", v1.AlertUnauthenticated: "No authentication",
-		v1.AlertNode: "Node offline", v1.AlertFailed: "Failed", v1.AlertPool: "Pool", v1.AlertSpace: "Nearly full",
+		v1.AlertSuspended: "I/O suspended", v1.AlertLocked: "Locked", v1.AlertSafeMode: "Safe mode",
+		v1.AlertUnauthenticated: "No authentication",
+		v1.AlertNode:            "Node offline", v1.AlertFailed: "Failed", v1.AlertPool: "Pool",
+		v1.AlertSpace:      "Nearly full",
 		v1.AlertRedundancy: "Degraded", v1.AlertBackup: "No backup", v1.AlertController: "Controller",
 		v1.AlertUnknown: "Unknown", v1.AlertService: "Service", v1.AlertConfig: "Configuration",
 		v1.AlertUnreplicated: "Not replicated"}
@@ -192,10 +201,22 @@ func setupSteps(f Facts) []Step {
 		pools = pools || !p.Diskless()
 	}
 	return []Step{
-		{Done: f.Status.Nodes.Online > 0, Title: "Add a node", Text: "Install the satellite on a host with disks, and register its address with the controller.",
-			Command: "linstor node create NAME ADDRESS", Action: Link{"Add node", "/do/add-node"}},
-		{Done: pools, Title: "Add storage", Text: "Create a storage pool from an unused disk. For an existing volume group or zpool, use 'linstor storage-pool create'.",
-			Command: "linstor physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin NAME /dev/DISK", Action: Link{"Add storage", "/storage/disks"}},
+		{
+			Done:    f.Status.Nodes.Online > 0,
+			Title:   "Add a node",
+			Text:    "Install the satellite on a host with disks, and register its address with the controller.",
+			Command: "linstor node create NAME ADDRESS",
+			Action:  Link{"Add node", "/do/add-node"},
+		},
+		{
+			Done:  pools,
+			Title: "Add storage",
+			Text: "Create a storage pool from an unused disk. For an existing volume group or zpool, " +
+				"use 'linstor storage-pool create'.",
+			Command: "linstor physical-storage create-device-pool --pool-name pool --storage-pool pool lvmthin " +
+				"NAME /dev/DISK",
+			Action: Link{"Add storage", "/storage/disks"},
+		},
 		firstVolumeStep(f.World),
 	}
 }
@@ -203,8 +224,12 @@ func setupSteps(f Facts) []Step {
 // firstVolumeStep returns the last setup step. The default group requires two replicas, so if only one node
 // has storage, a group with one replica must be created first.
 func firstVolumeStep(w *model.World) Step {
-	out := Step{Title: "Create the first volume", Text: "Volumes are spawned from a resource group, which determines their number of replicas.",
-		Command: "linstor resource-group spawn-resources GROUP VOLUME SIZE", Action: Link{"New volume", "/do/spawn"}}
+	out := Step{
+		Title:   "Create the first volume",
+		Text:    "Volumes are spawned from a resource group, which determines their number of replicas.",
+		Command: "linstor resource-group spawn-resources GROUP VOLUME SIZE",
+		Action:  Link{"New volume", "/do/spawn"},
+	}
 	storageNodes := map[string]bool{}
 	for p := range w.Pools.All {
 		if !p.Diskless() {
@@ -220,7 +245,9 @@ func firstVolumeStep(w *model.World) Step {
 			return out
 		}
 	}
-	out.Text = "With storage on only one node, a volume can have only one replica. Create a resource group with one replica, and then create the volume from it."
-	out.Command, out.Action = "linstor resource-group create single --place-count 1", Link{"New group with one replica", "/do/add-group?name=single&replicas=1"}
+	out.Text = "With storage on only one node, a volume can have only one replica. " +
+		"Create a resource group with one replica, and then create the volume from it."
+	out.Command, out.Action = "linstor resource-group create single --place-count 1", Link{"New group with one replica",
+		"/do/add-group?name=single&replicas=1"}
 	return out
 }

@@ -60,7 +60,9 @@ func ShowPlan(p v1.Plan) *Plan {
 	for i, c := range out.Changes {
 		out.Changes[i].Object = kindName(c.Object)
 	}
-	slices.SortStableFunc(out.Redundancy, func(a, b v1.RedundancyChange) int { return trueFirst(a.Warning != "", b.Warning != "") })
+	slices.SortStableFunc(out.Redundancy, func(a, b v1.RedundancyChange) int {
+		return trueFirst(a.Warning != "", b.Warning != "")
+	})
 	slices.SortStableFunc(out.Changes, func(a, b v1.PlanChange) int {
 		return trueFirst(a.Action == v1.PlanActionDestroy, b.Action == v1.PlanActionDestroy)
 	})

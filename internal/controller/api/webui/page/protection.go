@@ -68,7 +68,8 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	out := Protection{Filter: filter, Running: activeTransfers(f, filter.Text)}
 	next := map[string]time.Time{}
 	for _, p := range planned {
-		if at := time.UnixMilli(p.NextExecTime); p.NextExecTime > 0 && (next[model.Key(p.RscName)].IsZero() || at.Before(next[model.Key(p.RscName)])) {
+		if at := time.UnixMilli(p.NextExecTime); p.NextExecTime > 0 &&
+			(next[model.Key(p.RscName)].IsZero() || at.Before(next[model.Key(p.RscName)])) {
 			next[model.Key(p.RscName)] = at
 		}
 	}
@@ -88,16 +89,30 @@ func ShowProtection(f Facts, filter Filter, planned []v1.ScheduledRscs) Protecti
 	}
 	out.Total, out.Found = w.Definitions.Len(), len(all)
 	slices.SortStableFunc(all, func(a, b ProtectedRow) int {
-		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), a.Backup.Compare(b.Backup), strings.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), a.Backup.Compare(b.Backup),
+			strings.Compare(a.Name, b.Name))
 	})
 	first, last := out.Pages.paginate(filter, len(all))
 	out.Rows = all[first:last]
 	out.Headline = protectionHeadline(out.Total, unprotected, failed)
 	for s := range w.Schedules.All {
-		out.Schedules = append(out.Schedules, ScheduleRow{Name: s.Name, Full: s.FullCron, Incremental: s.IncCron, Retention: describeRetention(s)})
+		out.Schedules = append(out.Schedules, ScheduleRow{
+			Name:        s.Name,
+			Full:        s.FullCron,
+			Incremental: s.IncCron,
+			Retention:   describeRetention(s),
+		})
 	}
 	for r := range w.Remotes.All {
-		row := RemoteRow{Name: r.Name, Kind: map[model.RemoteKind]string{model.RemoteS3: "S3 bucket", model.RemoteLinstor: "another cluster", model.RemoteEBS: "EBS"}[r.Kind], Address: r.Endpoint}
+		row := RemoteRow{
+			Name: r.Name,
+			Kind: map[model.RemoteKind]string{
+				model.RemoteS3:      "S3 bucket",
+				model.RemoteLinstor: "another cluster",
+				model.RemoteEBS:     "EBS",
+			}[r.Kind],
+			Address: r.Endpoint,
+		}
 		if r.Bucket != "" {
 			row.Address += "/" + r.Bucket
 		}
@@ -116,8 +131,14 @@ func activeTransfers(f Facts, text string) []TransferRow {
 		if !t.Active() || !strings.Contains(model.Key(t.Definition), model.Key(text)) {
 			continue
 		}
-		row := TransferRow{Volume: t.Definition, Operation: describeTransfer(t), Remote: t.Remote, Node: t.Node, Since: t.Requested,
-			Abortable: t.Remote != "" && t.Kind != model.TransferDelete && t.Phase != model.TransferCleaning}
+		row := TransferRow{
+			Volume:    t.Definition,
+			Operation: describeTransfer(t),
+			Remote:    t.Remote,
+			Node:      t.Node,
+			Since:     t.Requested,
+			Abortable: t.Remote != "" && t.Kind != model.TransferDelete && t.Phase != model.TransferCleaning,
+		}
 		if p, ok := f.Progress[t.ID]; ok && t.Phase == model.TransferRunning {
 			row.Progress, row.Remaining = &p, time.Duration(p.RemainingMS)*time.Millisecond
 		}
@@ -183,15 +204,24 @@ func protectionHeadline(total, unprotected, failed int) Label {
 	case failed > 0:
 		return Label{ToneBad, "bad", fmt.Sprintf("The last backup of %s failed.", Count(failed, "volume"))}
 	case unprotected == total:
-		return Label{ToneUnknown, "unknown", "No volume has a backup. Replicas do not protect against deletion or user error."}
+		return Label{
+			ToneUnknown, "unknown", "No volume has a backup. Replicas do not protect against deletion or user error.",
+		}
 	case unprotected > 0:
-		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.", Number(unprotected), Count(total, "volume"))}
+		return Label{ToneUnknown, "unknown", fmt.Sprintf("Without a backup: %s of %s.",
+			Number(unprotected), Count(total, "volume"))}
 	}
 	return Label{ToneQuiet, "good", "All volumes are backed up."}
 }
 
 func describeTransfer(t *model.Transfer) string {
-	operation := map[model.TransferKind]string{model.TransferBackup: "backup", model.TransferRestore: "restore", model.TransferVerify: "verification", model.TransferRestoreTest: "restore test", model.TransferDelete: "deletion"}[t.Kind]
+	operation := map[model.TransferKind]string{
+		model.TransferBackup:      "backup",
+		model.TransferRestore:     "restore",
+		model.TransferVerify:      "verification",
+		model.TransferRestoreTest: "restore test",
+		model.TransferDelete:      "deletion",
+	}[t.Kind]
 	if t.Phase == model.TransferQueued || t.Phase == model.TransferPreparing {
 		return operation + ", queued"
 	}

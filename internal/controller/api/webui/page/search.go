@@ -50,8 +50,10 @@ func ShowSearch(f Facts, text string) Search {
 			match("group", g.Name, "/volumes?group="+url.QueryEscape(g.Name))
 		}
 	}
-	for _, a := range []Hit{{"action", "New volume", "/do/spawn"}, {"action", "Add node", "/do/add-node"}, {"action", "New group", "/do/add-group"},
-		{"action", "Add storage", "/storage/disks"}, {"action", "Restore a backup", "/do/restore-backup"}, {"action", "Add an S3 bucket", "/do/add-bucket"},
+	for _, a := range []Hit{{"action", "New volume", "/do/spawn"}, {"action", "Add node", "/do/add-node"},
+		{"action", "New group", "/do/add-group"},
+		{"action", "Add storage", "/storage/disks"}, {"action", "Restore a backup", "/do/restore-backup"},
+		{"action", "Add an S3 bucket", "/do/add-bucket"},
 		{"page", "Settings", "/settings"}, {"page", "Activity", "/activity"}} {
 		match(a.Kind, a.Text, a.Href)
 	}
@@ -88,7 +90,8 @@ func actionHits(w *model.World, key string) []Hit {
 			}
 		}
 	}
-	volumeActions := []searchAction{{"grow", grow()}, {"snapshot", takeSnapshot()}, {"replica", addReplica()}, {"clone", clone()}, {"backup", backUp()}, {"delete", deleteVolume()}}
+	volumeActions := []searchAction{{"grow", grow()}, {"snapshot", takeSnapshot()}, {"replica", addReplica()},
+		{"clone", clone()}, {"backup", backUp()}, {"delete", deleteVolume()}}
 	for d := range w.Definitions.All {
 		match("volume", d.Name, volumeActions)
 	}

@@ -43,7 +43,13 @@ func (s *Settings) AddAPIData(tokens []v1.AuthToken, showTokens bool, c v1.Contr
 	}
 	for _, t := range tokens {
 		if t.IsUserToken && t.DeletedAt == "" {
-			s.Tokens = append(s.Tokens, Token{ID: t.ID, Description: t.Description, Role: t.Role, Expires: t.ExpiresAt, Active: t.IsActive})
+			s.Tokens = append(s.Tokens, Token{
+				ID:          t.ID,
+				Description: t.Description,
+				Role:        t.Role,
+				Expires:     t.ExpiresAt,
+				Active:      t.IsActive,
+			})
 		}
 	}
 }

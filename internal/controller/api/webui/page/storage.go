@@ -32,7 +32,8 @@ func ShowStorage(f Facts, filter Filter) Storage {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b PoolRow) int {
-		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), cmp.Compare(b.Percent, a.Percent), strings.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(severity(a.Tone), severity(b.Tone)), cmp.Compare(b.Percent, a.Percent),
+			strings.Compare(a.Name, b.Name))
 	})
 	out.Found = len(all)
 	first, last := out.Pages.paginate(filter, len(all))
@@ -65,7 +66,13 @@ func ShowDisks(found []v1.PhysicalStorage, onlyNode string) Disks {
 				continue
 			}
 			for _, d := range devices {
-				out.Rows = append(out.Rows, Disk{Node: node, Device: d.Device, Model: d.Model, SizeKiB: kind.Size / 1024, Rotational: kind.Rotational})
+				out.Rows = append(out.Rows, Disk{
+					Node:       node,
+					Device:     d.Device,
+					Model:      d.Model,
+					SizeKiB:    kind.Size / 1024,
+					Rotational: kind.Rotational,
+				})
 			}
 		}
 	}

@@ -54,7 +54,11 @@ func toNode(v url.Values) Link { return Link{v.Get("node"), "/nodes/" + url.Path
 // ChangesSince returns the changes that users made to the objects of a form after a revision.
 func ChangesSince(w *model.World, journal []v1.JournalEntry, v url.Values, revision int64) []Change {
 	objects := map[string]bool{}
-	for field, kind := range map[string]string{"volume": "resource-definition", "node": "node", "group": "resource-group"} {
+	for field, kind := range map[string]string{
+		"volume": "resource-definition",
+		"node":   "node",
+		"group":  "resource-group",
+	} {
 		for _, name := range v[field] {
 			objects[kind+" "+model.Key(name)] = true
 		}

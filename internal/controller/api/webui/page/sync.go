@@ -36,8 +36,15 @@ func Syncs(w *model.World) []Sync {
 			l := &st.DRBD.Links[i]
 			for _, v := range l.Volumes {
 				if drbd.IsSyncTarget(v.Replication) && w.Online(st.Node) {
-					out = append(out, Sync{Resource: st.Definition, Volume: v.Number, From: l.Peer, To: st.Node,
-						Percent: max(0, v.DonePercent), RemainingKiB: v.OutOfSyncKiB, Queued: v.Replication != drbd.SyncTarget})
+					out = append(out, Sync{
+						Resource:     st.Definition,
+						Volume:       v.Number,
+						From:         l.Peer,
+						To:           st.Node,
+						Percent:      max(0, v.DonePercent),
+						RemainingKiB: v.OutOfSyncKiB,
+						Queued:       v.Replication != drbd.SyncTarget,
+					})
 				}
 			}
 		}

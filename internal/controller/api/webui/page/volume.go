@@ -87,8 +87,18 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 		return Volume{}, false
 	}
 	h := alerts.HealthOf(w, d)
-	out := Volume{Name: d.Name, Group: d.Group, Label: volumeLabel(d, h), SizeKiB: sizeOf(d), Volumes: d.Volumes, Deleting: d.Deleting != nil,
-		Settings: volumeSettings(w, d), Drawing: draw(w, d, h), Misplaced: policyViolations(w)(d), Links: drbdLinks(w, d.Name)}
+	out := Volume{
+		Name:      d.Name,
+		Group:     d.Group,
+		Label:     volumeLabel(d, h),
+		SizeKiB:   sizeOf(d),
+		Volumes:   d.Volumes,
+		Deleting:  d.Deleting != nil,
+		Settings:  volumeSettings(w, d),
+		Drawing:   draw(w, d, h),
+		Misplaced: policyViolations(w)(d),
+		Links:     drbdLinks(w, d.Name),
+	}
 	for r := range w.Resources.Under(d.Name) {
 		out.Replicas = append(out.Replicas, replicaOf(w, d, r, h))
 	}
@@ -97,7 +107,11 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 		out.OfflineNodes = replica.OfflineDiskfulNodes(w, d.Name)
 	}
 	if g, ok := w.Groups.Get(d.Group); ok {
-		out.Reasons = append(out.Reasons, v1.Explanation{Object: "Placement", Observed: describePolicy(g), Reason: "This is the policy of group '" + g.Name + "'."})
+		out.Reasons = append(out.Reasons, v1.Explanation{
+			Object:   "Placement",
+			Observed: describePolicy(g),
+			Reason:   "This is the policy of group '" + g.Name + "'.",
+		})
 	}
 	for _, e := range explain.Resource(w, d) {
 		if !strings.HasPrefix(e.Object, "resource '") {
@@ -121,7 +135,8 @@ func ShowVolume(f Facts, name string, journal []v1.JournalEntry) (Volume, bool) 
 
 func replicaOf(w *model.World, d *model.Definition, r *model.Resource, h alerts.Health) Replica {
 	out, e := replicaState(w, r, h), explain.Replica(w, d, r)
-	out.Modifiable, out.Missing, out.Reason, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing, e.Reason, e.Correction
+	out.Modifiable, out.Missing, out.Reason, out.Correction = r.Deleting == nil && d.Deleting == nil, e.Missing,
+		e.Reason, e.Correction
 	return out
 }
 

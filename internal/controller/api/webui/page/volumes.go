@@ -35,7 +35,13 @@ type Filter struct {
 // ParseFilter parses the filter from a URL query.
 func ParseFilter(q url.Values) Filter {
 	n, _ := strconv.Atoi(q.Get("page"))
-	return Filter{Text: strings.TrimSpace(q.Get("q")), Group: q.Get("group"), State: q.Get("state"), Sort: q.Get("sort"), Page: max(1, n)}
+	return Filter{
+		Text:  strings.TrimSpace(q.Get("q")),
+		Group: q.Get("group"),
+		State: q.Get("state"),
+		Sort:  q.Get("sort"),
+		Page:  max(1, n),
+	}
 }
 
 // Query returns the URL query for the filter with the given sort order and page number.

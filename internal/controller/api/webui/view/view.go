@@ -85,7 +85,8 @@ func replaceInvisible(r rune) rune {
 // read-only user sees which actions exist and why they are unavailable.
 func disableActions(page []byte) []byte {
 	const tooltip = ` title="You have read-only access." `
-	page = bytes.ReplaceAll(page, []byte(` href="/do/`), []byte(` role="link" aria-disabled="true"`+tooltip+`data-to="/do/`))
+	page = bytes.ReplaceAll(page, []byte(` href="/do/`),
+		[]byte(` role="link" aria-disabled="true"`+tooltip+`data-to="/do/`))
 	return bytes.ReplaceAll(page, []byte(` formaction="/do/`), []byte(` disabled`+tooltip+`data-to="/do/`))
 }
 
@@ -111,7 +112,11 @@ type timestamp struct {
 }
 
 func newTimestamp(now, at time.Time) timestamp {
-	return timestamp{ISO: at.UTC().Format(time.RFC3339), Ago: page.Span(now.Sub(at)), UTC: at.UTC().Format("2006-01-02 15:04:05 UTC")}
+	return timestamp{
+		ISO: at.UTC().Format(time.RFC3339),
+		Ago: page.Span(now.Sub(at)),
+		UTC: at.UTC().Format("2006-01-02 15:04:05 UTC"),
+	}
 }
 
 // dict builds a map from key-value pairs, to pass several values to a template.

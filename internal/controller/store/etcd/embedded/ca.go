@@ -29,8 +29,15 @@ func newCA() (certAuthority, error) {
 	if err != nil {
 		return certAuthority{}, fmt.Errorf("cannot generate a key: %w", err)
 	}
-	c := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "holdfast controllers"}, NotBefore: time.Now().Add(-24 * time.Hour),
-		NotAfter: time.Now().Add(certValidity), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	c := &x509.Certificate{
+		SerialNumber:          big.NewInt(1),
+		Subject:               pkix.Name{CommonName: "holdfast controllers"},
+		NotBefore:             time.Now().Add(-24 * time.Hour),
+		NotAfter:              time.Now().Add(certValidity),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, &key.PublicKey, key)
 	if err != nil {
 		return certAuthority{}, fmt.Errorf("cannot create the members' CA: %w", err)
@@ -74,8 +81,14 @@ func (a certAuthority) sign(id identity) (certificate, key []byte, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot generate a key: %w", err)
 	}
-	c := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: id.Name}, NotBefore: time.Now().Add(-24 * time.Hour),
-		NotAfter: time.Now().Add(certValidity), KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	c := &x509.Certificate{
+		SerialNumber: big.NewInt(time.Now().UnixNano()),
+		Subject:      pkix.Name{CommonName: id.Name},
+		NotBefore:    time.Now().Add(-24 * time.Hour),
+		NotAfter:     time.Now().Add(certValidity),
+		KeyUsage:     x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
 	if ip := net.ParseIP(peerURL.Hostname()); ip != nil {
 		c.IPAddresses = []net.IP{ip}
 	} else {
@@ -105,7 +118,8 @@ func (d Dir) write(a certAuthority, id identity) error {
 	for _, x := range []struct {
 		name string
 		text []byte
-	}{{fileCACert, a.certificate}, {fileCAKey, a.key}, {fileCertificate, certificate}, {fileKey, key}, {fileMember, text}} {
+	}{{fileCACert, a.certificate}, {fileCAKey, a.key}, {fileCertificate, certificate}, {fileKey, key},
+		{fileMember, text}} {
 		if err := os.WriteFile(d.file(x.name), x.text, 0o600); err != nil {
 			return fmt.Errorf("cannot write to the member directory: %w", err)
 		}

@@ -27,7 +27,8 @@ import (
 // address.
 func (d Dir) Create(name, host string) error {
 	if d.IsMember() {
-		return apierror.New(v1.FailExistsNode, "This host is already a member.").Because("%s exists", d.file(fileMember)).
+		return apierror.New(v1.FailExistsNode, "This host is already a member.").
+			Because("%s exists", d.file(fileMember)).
 			Fix("Use 'member add' to add other hosts.")
 	}
 	a, err := newCA()
@@ -60,7 +61,11 @@ func (d Dir) Invite(ctx context.Context, name, host string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	in := invitation{Identity: identity{Name: name, URL: urlOf(host), Others: map[string]string{}}, CACert: a.certificate, CAKey: a.key}
+	in := invitation{
+		Identity: identity{Name: name, URL: urlOf(host), Others: map[string]string{}},
+		CACert:   a.certificate,
+		CAKey:    a.key,
+	}
 	err = d.withClient(ctx, func(ctx context.Context, c *clientv3.Client) error {
 		list, err := c.MemberList(ctx)
 		if err != nil {
@@ -70,7 +75,8 @@ func (d Dir) Invite(ctx context.Context, name, host string) (string, error) {
 		for _, m := range list.Members {
 			switch {
 			case m.Name == name:
-				return apierror.New(v1.FailExistsNode, "A controller named %s already exists.", name).Fix("Use another name, or 'member remove %s' first.", name)
+				return apierror.New(v1.FailExistsNode, "A controller named %s already exists.", name).
+					Fix("Use another name, or 'member remove %s' first.", name)
 			case m.Name == "" && slices.Contains(m.PeerURLs, in.Identity.URL):
 				// Keep the existing entry. A member that is removed and added within a second gets the same
 				// ID, which etcd never accepts again.
@@ -99,7 +105,8 @@ func (d Dir) Invite(ctx context.Context, name, host string) (string, error) {
 // Join reads an invitation and makes this host a member.
 func (d Dir) Join(r io.Reader) (name string, err error) {
 	if d.IsMember() {
-		return "", apierror.New(v1.FailExistsNode, "This host is already a member.").Because("%s exists", d.file(fileMember))
+		return "", apierror.New(v1.FailExistsNode, "This host is already a member.").
+			Because("%s exists", d.file(fileMember))
 	}
 	text, err := io.ReadAll(io.LimitReader(r, 1<<20))
 	var in invitation
@@ -111,7 +118,8 @@ func (d Dir) Join(r io.Reader) (name string, err error) {
 	}
 	if err != nil || in.Identity.Name == "" {
 		return "", apierror.New(v1.APICallParseError, "The input is not a valid invitation.").Because("%v", err).
-			Fix("Provide the output of 'holdfast-controller member add NAME', run on another controller's host, on standard input.")
+			Fix("Provide the output of 'holdfast-controller member add NAME', run on another controller's host, " +
+				"on standard input.")
 	}
 	return in.Identity.Name, d.write(certAuthority{certificate: in.CACert, key: in.CAKey}, in.Identity)
 }
@@ -155,7 +163,8 @@ func (d Dir) Remove(ctx context.Context, name string) error {
 			return err
 		}
 		if len(r.Members) == 1 {
-			return apierror.New(v1.FailInvalidRequest, "This host is the only member.").Fix("Use 'member dissolve' to move the database back to SQLite.")
+			return apierror.New(v1.FailInvalidRequest, "This host is the only member.").
+				Fix("Use 'member dissolve' to move the database back to SQLite.")
 		}
 		for _, m := range r.Members {
 			if m.Name == name || slices.Contains(m.PeerURLs, urlOf(name)) {
@@ -163,7 +172,8 @@ func (d Dir) Remove(ctx context.Context, name string) error {
 				return err
 			}
 		}
-		return apierror.New(v1.FailNotFoundNode, "There is no controller named %s.", name).Fix("See 'member list'. Specify a host that has not joined yet by its HOST:PORT.")
+		return apierror.New(v1.FailNotFoundNode, "There is no controller named %s.", name).
+			Fix("See 'member list'. Specify a host that has not joined yet by its HOST:PORT.")
 	})
 }
 
@@ -178,7 +188,9 @@ func (d Dir) ForceNewCluster(ctx context.Context, log *slog.Logger) error {
 }
 
 func notMemberError() error {
-	return apierror.New(v1.FailNotFoundNode, "The controller on this host is not a member of a high-availability cluster.").Fix("Run 'holdfast-controller member init' first.")
+	return apierror.New(v1.FailNotFoundNode,
+		"The controller on this host is not a member of a high-availability cluster.").
+		Fix("Run 'holdfast-controller member init' first.")
 }
 
 // clientTimeout limits how long a request to the running controller may take.
@@ -190,7 +202,8 @@ func (d Dir) withClient(ctx context.Context, fn func(context.Context, *clientv3.
 		return notMemberError()
 	}
 	if _, err := os.Stat(d.file(fileSocket)); err != nil {
-		return apierror.New(v1.FailNotConnected, "The controller on this host is not running.").Because("%v", err).Fix("Start it and run the command again.")
+		return apierror.New(v1.FailNotConnected, "The controller on this host is not running.").Because("%v", err).
+			Fix("Start it and run the command again.")
 	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{d.source().URL}, Logger: zap.NewNop()})
 	if err != nil {

@@ -187,7 +187,8 @@ func (d Dir) waitReady(ctx context.Context, server *embed.Etcd, log *slog.Logger
 	}
 }
 
-var errRemoved = errors.New("this host was removed from the controller cluster; to add it again, delete its member directory and run 'member join'")
+var errRemoved = errors.New("this host was removed from the controller cluster; to add it again, " +
+	"delete its member directory and run 'member join'")
 
 // watch logs an error if the server stops before the store is closed.
 func (s *Store) watch(ctx context.Context, log *slog.Logger) {

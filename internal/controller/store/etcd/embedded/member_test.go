@@ -74,7 +74,11 @@ func TestGrowAndShrink(t *testing.T) {
 	rev := uint64(0)
 	write := func(st store.Store) {
 		t.Helper()
-		if rev, err = st.Apply(t.Context(), l, rev, []store.Change{{Kind: "k", Key: "a", Data: []byte("1")}}); err != nil {
+		if rev, err = st.Apply(t.Context(), l, rev, []store.Change{{
+			Kind: "k",
+			Key:  "a",
+			Data: []byte("1"),
+		}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -105,7 +109,9 @@ func TestGrowAndShrink(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(open["three"])
-	if list, err := first.List(t.Context()); err != nil || !slices.ContainsFunc(list, func(m Member) bool { return m.Name == "two" && m.State == "unreachable" }) {
+	if list, err := first.List(t.Context()); err != nil || !slices.ContainsFunc(list, func(m Member) bool {
+		return m.Name == "two" && m.State == "unreachable"
+	}) {
 		t.Errorf("members are %+v, %v", list, err)
 	}
 	if err := first.Remove(t.Context(), "two"); err != nil {

@@ -55,8 +55,13 @@ func (d Dir) currentPeers(ctx context.Context, id identity) (map[string]string, 
 }
 
 func (d Dir) peerTLS() transport.TLSInfo {
-	return transport.TLSInfo{CertFile: d.file(fileCertificate), KeyFile: d.file(fileKey), TrustedCAFile: d.file(fileCACert),
-		ClientCertAuth: true, SkipClientSANVerify: true}
+	return transport.TLSInfo{
+		CertFile:            d.file(fileCertificate),
+		KeyFile:             d.file(fileKey),
+		TrustedCAFile:       d.file(fileCACert),
+		ClientCertAuth:      true,
+		SkipClientSANVerify: true,
+	}
 }
 
 func (d Dir) peerClient() (*http.Client, error) {
@@ -64,7 +69,10 @@ func (d Dir) peerClient() (*http.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the member's certificate: %w", err)
 	}
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true}, Timeout: peerTimeout}, nil
+	return &http.Client{
+		Transport: &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true},
+		Timeout:   peerTimeout,
+	}, nil
 }
 
 // isReachable reports whether this host can reach a member.

@@ -20,7 +20,7 @@ type bridge struct {
 // Enabled reports whether a level is logged. Warnings are logged only for debugging, because the server
 // retries the operations that it warns about.
 func (b bridge) Enabled(l zapcore.Level) bool {
-	return l >= zapcore.ErrorLevel || b.log.Enabled(context.Background(), slog.LevelDebug) && l >= zapcore.WarnLevel
+	return l >= zapcore.ErrorLevel || (b.log.Enabled(context.Background(), slog.LevelDebug) && l >= zapcore.WarnLevel)
 }
 
 // With implements zapcore.Core.

@@ -42,7 +42,10 @@ func (t *Tree) change(argv ...string) {
 // secrets.
 func (t *Tree) Flush() error {
 	if t.changes.Len() > 0 && t.err == nil {
-		if _, err := hostio.RunChecked(t.ctx, t.host, hostio.Cmd{Argv: []string{"sh", "-e"}, Stdin: []byte(putFunc + t.changes.String())}); err != nil {
+		if _, err := hostio.RunChecked(t.ctx, t.host, hostio.Cmd{
+			Argv:  []string{"sh", "-e"},
+			Stdin: []byte(putFunc + t.changes.String()),
+		}); err != nil {
 			t.err = fmt.Errorf("configure the kernel's %s: %w", t.subject, err)
 		}
 	}
@@ -108,7 +111,7 @@ func Load(ctx context.Context, h hostio.Host, pattern string, modules ...string)
 		return err == nil, err
 	}
 	r, err := h.Run(ctx, hostio.Command(append([]string{"modprobe", "-a"}, modules...)...))
-	if hostio.IsNotInstalled(err) || err == nil && r.ExitCode != 0 {
+	if hostio.IsNotInstalled(err) || (err == nil && r.ExitCode != 0) {
 		return false, nil
 	}
 	if err != nil {

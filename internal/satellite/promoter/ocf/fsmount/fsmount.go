@@ -70,7 +70,8 @@ func IsRunning(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) (
 		}
 	}
 	if device != "" && device != a.Param("device") {
-		return false, fmt.Errorf("%s is mounted at %s instead of %s; unmount it", device, a.Param("directory"), a.Param("device"))
+		return false, fmt.Errorf("%s is mounted at %s instead of %s; unmount it",
+			device, a.Param("directory"), a.Param("device"))
 	}
 	return device != "", nil
 }

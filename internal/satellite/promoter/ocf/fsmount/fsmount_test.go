@@ -45,7 +45,8 @@ func agent(params ...string) *reactor.Agent {
 // TestMountAndUnmount checks that Start and Stop are idempotent, and that another file system on the same
 // directory is left alone.
 func TestMountAndUnmount(t *testing.T) {
-	m, a := &fakeHost{table: "/dev/sda1 / ext4 rw 0 0\n"}, agent("device=/dev/drbd7", "directory=/srv/x", "fstype=ext4", "run_fsck=no")
+	m, a := &fakeHost{table: "/dev/sda1 / ext4 rw 0 0\n"}, agent("device=/dev/drbd7", "directory=/srv/x", "fstype=ext4",
+		"run_fsck=no")
 	for _, step := range []struct {
 		do func(context.Context, hostio.Host, *reactor.Agent, string) error
 		on bool

@@ -32,7 +32,8 @@ var safeValue = regexp.MustCompile(`^[A-Za-z0-9_.:/,*-]+$`)
 func renderConfig(a *reactor.Agent) (string, error) {
 	for _, name := range []string{"nfs_ip", "recovery_dir", "server_scope", "squash", "anonuid", "anongid", "clients"} {
 		if !safeValue.MatchString(a.Param(name)) {
-			return "", fmt.Errorf("parameter %s is missing or contains special characters; use letters, digits and _ . : / , * -", name)
+			return "", fmt.Errorf("parameter %s is missing or contains special characters; use letters, "+
+				"digits and _ . : / , * -", name)
 		}
 	}
 	out := fmt.Sprintf(serverSections, a.Param("nfs_ip"), a.Param("recovery_dir"), a.Param("server_scope"))
@@ -42,9 +43,11 @@ func renderConfig(a *reactor.Agent) (string, error) {
 	paths, ids := strings.Split(a.Param("export_path"), ";"), strings.Split(a.Param("export_id"), ";")
 	for i, dir := range paths {
 		if len(ids) != len(paths) || !safeValue.MatchString(dir+ids[i]) {
-			return "", errors.New("parameters export_path and export_id do not match; specify a path without special characters and an ID for each export")
+			return "", errors.New("parameters export_path and export_id do not match; " +
+				"specify a path without special characters and an ID for each export")
 		}
-		out += fmt.Sprintf(exportSection, ids[i], dir, a.Param("squash"), a.Param("anonuid"), a.Param("anongid"), a.Param("clients"))
+		out += fmt.Sprintf(exportSection, ids[i], dir, a.Param("squash"), a.Param("anonuid"), a.Param("anongid"),
+			a.Param("clients"))
 	}
 	return out, nil
 }

@@ -61,7 +61,8 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 	if systemd, _ := h.Glob(ctx, "/run/systemd/system"); len(systemd) > 0 {
 		// Run the server in its own unit. Otherwise the sandbox of the satellite's unit would restrict what
 		// clients can do.
-		argv = slices.Concat([]string{"systemd-run", "--quiet", "--collect", "--property=LimitNOFILE=1048576"}, argv, []string{"-F"})
+		argv = slices.Concat([]string{"systemd-run", "--quiet", "--collect", "--property=LimitNOFILE=1048576"}, argv,
+			[]string{"-F"})
 	}
 	if _, err := hostio.RunChecked(ctx, h, hostio.Command(argv...)); err != nil {
 		return err
@@ -74,7 +75,8 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, resource string
 		return len(r.Stdout) > 0, err
 	})
 	if err != nil {
-		return fmt.Errorf("NFS-Ganesha is not listening; see %s, and stop any other NFS server on the node: %w", log, err)
+		return fmt.Errorf("NFS-Ganesha is not listening; see %s, and stop any other NFS server on the node: %w",
+			log, err)
 	}
 	if err := checkExports(ctx, h, a, resource); err != nil {
 		return fmt.Errorf("%w; see %s", err, log)
@@ -90,7 +92,8 @@ func makeDirSync(ctx context.Context, h hostio.Host, dir string) error {
 		return err
 	}
 	// A file system that does not support the attribute can still be served.
-	if _, err := h.Run(ctx, hostio.Command("chattr", "-R", "+D", "--", dir)); err != nil && !hostio.IsNotInstalled(err) {
+	if _, err := h.Run(ctx, hostio.Command("chattr", "-R", "+D", "--", dir)); err != nil &&
+		!hostio.IsNotInstalled(err) {
 		return err
 	}
 	return nil
@@ -109,7 +112,8 @@ func checkExports(ctx context.Context, h hostio.Host, a *reactor.Agent, resource
 	}
 	for dir := range strings.SplitSeq(a.Param("export_path"), ";") {
 		if !strings.Contains(string(r.Stdout), dir+"\n") {
-			return fmt.Errorf("NFS-Ganesha does not export %s; it requires the package nfs-ganesha-vfs and /etc/mtab", dir)
+			return fmt.Errorf("NFS-Ganesha does not export %s; it requires the package nfs-ganesha-vfs and /etc/mtab",
+				dir)
 		}
 	}
 	return nil

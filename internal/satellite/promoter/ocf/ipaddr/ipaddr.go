@@ -43,7 +43,8 @@ func Start(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) error
 	if dev, err = interfaceInSubnet(ctx, h, ip); err != nil {
 		return err
 	}
-	if _, err := hostio.RunChecked(ctx, h, hostio.Command("ip", "address", "add", ip+"/"+a.Param("cidr_netmask"), "dev", dev)); err != nil {
+	if _, err := hostio.RunChecked(ctx, h, hostio.Command("ip", "address", "add", ip+"/"+a.Param("cidr_netmask"), "dev",
+		dev)); err != nil {
 		return err
 	}
 	tool, err := h.Glob(ctx, sendARP)
@@ -61,7 +62,8 @@ func Stop(ctx context.Context, h hostio.Host, a *reactor.Agent, _ string) error 
 	if err != nil || dev == "" {
 		return err
 	}
-	_, err = hostio.RunChecked(ctx, h, hostio.Command("ip", "address", "del", a.Param("ip")+"/"+a.Param("cidr_netmask"), "dev", dev))
+	_, err = hostio.RunChecked(ctx, h, hostio.Command("ip", "address", "del", a.Param("ip")+"/"+a.Param("cidr_netmask"),
+		"dev", dev))
 	return err
 }
 

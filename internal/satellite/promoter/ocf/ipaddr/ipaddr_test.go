@@ -39,7 +39,11 @@ func (m *fakeHost) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 	return hostio.Result{}, nil
 }
 
-var service = &reactor.Agent{Vendor: "heartbeat", Type: "IPaddr2", Params: []reactor.Param{{Name: "ip", Value: "10.0.0.9"}, {Name: "cidr_netmask", Value: "24"}}}
+var service = &reactor.Agent{
+	Vendor: "heartbeat",
+	Type:   "IPaddr2",
+	Params: []reactor.Param{{Name: "ip", Value: "10.0.0.9"}, {Name: "cidr_netmask", Value: "24"}},
+}
 
 // TestStartAndStop checks that the address is added once, announced and removed.
 func TestStartAndStop(t *testing.T) {
@@ -55,7 +59,8 @@ func TestStartAndStop(t *testing.T) {
 			t.Fatalf("the node has the address: %v, %v; want %v", on, err, step.on)
 		}
 	}
-	const want = "ip address add 10.0.0.9/24 dev eth0; /usr/libexec/heartbeat/send_arp -i 50 -r 3 eth0 10.0.0.9 auto not_used not_used; " +
+	const want = "ip address add 10.0.0.9/24 dev eth0; /usr/libexec/heartbeat/send_arp -i 50 -r 3 eth0 10.0.0.9 auto " +
+		"not_used not_used; " +
 		"ip address del 10.0.0.9/24 dev eth0"
 	if got := strings.Join(m.commands, "; "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)

@@ -36,8 +36,9 @@ func newFakeKernel() *fakeKernel {
 // attributeFiles returns the files that the kernel creates in a new directory.
 func attributeFiles(dir string) []string {
 	for pattern, files := range map[string][]string{
-		core + "/*/*":                     {"control", "udev_path", "enable", "wwn/vpd_unit_serial", "wwn/product_id"},
-		fabric + "/*/tpgt_1":              {"enable", "attrib/authentication", "attrib/generate_node_acls", "attrib/cache_dynamic_acls", "attrib/demo_mode_write_protect", "auth/userid", "auth/password"},
+		core + "/*/*": {"control", "udev_path", "enable", "wwn/vpd_unit_serial", "wwn/product_id"},
+		fabric + "/*/tpgt_1": {"enable", "attrib/authentication", "attrib/generate_node_acls",
+			"attrib/cache_dynamic_acls", "attrib/demo_mode_write_protect", "auth/userid", "auth/password"},
 		fabric + "/*/tpgt_1/acls/*":       {"auth/userid", "auth/password"},
 		fabric + "/*/tpgt_1/lun/*":        {"alua_tg_pt_gp"},
 		fabric + "/*/tpgt_1/acls/*/lun_*": {"write_protect"},

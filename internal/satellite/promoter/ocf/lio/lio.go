@@ -35,11 +35,14 @@ func otherTargetTools() []string { return []string{"ietadm", "tgtadm", "tcm_node
 // supportsParams reports whether this package knows all parameters of an agent and needs none of the agent's
 // defaults. An ignored parameter could expose a logical unit to all initiators.
 func supportsParams(a *reactor.Agent) bool {
-	known, required := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password", "allowed_initiators"}, "portals"
+	known, required := []string{"implementation", "iqn", "portals", "incoming_username", "incoming_password",
+		"allowed_initiators"}, "portals"
 	if a.Type == unitAgent {
 		known, required = []string{"implementation", "target_iqn", "lun", "path", "scsi_sn", "product_id"}, "scsi_sn"
 	}
-	return a.Param(required) != "" && !slices.ContainsFunc(a.Params, func(p reactor.Param) bool { return p.Value != "" && !slices.Contains(known, p.Name) })
+	return a.Param(required) != "" && !slices.ContainsFunc(a.Params, func(p reactor.Param) bool {
+		return p.Value != "" && !slices.Contains(known, p.Name)
+	})
 }
 
 // Handles reports whether this package replaces the agent on this host.

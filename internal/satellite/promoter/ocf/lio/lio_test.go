@@ -23,9 +23,12 @@ func agent(kind, instance string, params ...string) *reactor.Agent {
 // agents returns a target with two logical units, in start order.
 func agents(more ...string) []*reactor.Agent {
 	return []*reactor.Agent{
-		agent(targetAgent, "target", append([]string{"iqn=" + iqn, "portals=10.0.0.9:3260 [fd00::9]:3260"}, more...)...),
-		agent(unitAgent, "lu1", "target_iqn="+iqn, "lun=1", "path=/dev/drbd1001", "scsi_sn=0badcafe", "product_id=0badcafe"),
-		agent(unitAgent, "lu2", "target_iqn="+iqn, "lun=2", "path=/dev/drbd1002", "scsi_sn=0badbeef", "product_id=0badbeef"),
+		agent(targetAgent, "target", append([]string{"iqn=" + iqn, "portals=10.0.0.9:3260 [fd00::9]:3260"},
+			more...)...),
+		agent(unitAgent, "lu1", "target_iqn="+iqn, "lun=1", "path=/dev/drbd1001", "scsi_sn=0badcafe",
+			"product_id=0badcafe"),
+		agent(unitAgent, "lu2", "target_iqn="+iqn, "lun=2", "path=/dev/drbd1002", "scsi_sn=0badbeef",
+			"product_id=0badbeef"),
 	}
 }
 
@@ -48,11 +51,16 @@ func start(t *testing.T, h hostio.Host, list []*reactor.Agent) {
 // leaves nothing behind. No initiator may see a logical unit disappear.
 func TestTargetLifecycle(t *testing.T) {
 	h := newFakeKernel()
-	list := agents("allowed_initiators=iqn.1993-08.org.debian:01:a iqn.1993-08.org.debian:01:b", "incoming_username=u", "incoming_password=topsecret")
+	list := agents("allowed_initiators=iqn.1993-08.org.debian:01:a iqn.1993-08.org.debian:01:b", "incoming_username=u",
+		"incoming_password=topsecret")
 	start(t, h, list)
 	dir := tpgDir(iqn)
-	for file, want := range map[string]string{dir + "/attrib/authentication": "1", dir + "/attrib/generate_node_acls": "0", dir + "/enable": "1",
-		dir + "/acls/iqn.1993-08.org.debian:01:b/auth/password": "topsecret"} {
+	for file, want := range map[string]string{
+		dir + "/attrib/authentication":                          "1",
+		dir + "/attrib/generate_node_acls":                      "0",
+		dir + "/enable":                                         "1",
+		dir + "/acls/iqn.1993-08.org.debian:01:b/auth/password": "topsecret",
+	} {
 		if h.files[file] != want {
 			t.Errorf("%s is %q, want %q", file, h.files[file], want)
 		}
@@ -109,7 +117,8 @@ func TestStartResumesAfterCrash(t *testing.T) {
 // would choose.
 func TestOtherImplementations(t *testing.T) {
 	h := newFakeKernel()
-	for _, other := range []*reactor.Agent{nil, agent("IPaddr2", "ip"), agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=tgt")} {
+	for _, other := range []*reactor.Agent{nil, agent("IPaddr2", "ip"),
+		agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=tgt")} {
 		if handled, err := Handles(t.Context(), h, other); handled || err != nil {
 			t.Errorf("%v is handled by the built-in agent: %v", other, err)
 		}
@@ -118,7 +127,8 @@ func TestOtherImplementations(t *testing.T) {
 	if handled, _ := Handles(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260")); handled {
 		t.Error("handled although the agent would have chosen tgt")
 	}
-	if handled, _ := Handles(t.Context(), h, agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=lio-t")); !handled {
+	if handled, _ := Handles(t.Context(), h,
+		agent(targetAgent, "t", "portals=10.0.0.9:3260", "implementation=lio-t")); !handled {
 		t.Error("not handled although lio-t is configured")
 	}
 }
@@ -128,8 +138,15 @@ func TestUnknownParametersAreLeftToTheAgent(t *testing.T) {
 	for _, c := range []struct {
 		params []reactor.Param
 		does   bool
-	}{{[]reactor.Param{serial}, true}, {nil, false}, {[]reactor.Param{serial, {Name: "allowed_initiators", Value: "iqn.a"}}, false}} {
-		if does, err := Handles(t.Context(), newFakeKernel(), &reactor.Agent{Vendor: "heartbeat", Type: unitAgent, Params: c.params}); does != c.does || err != nil {
+	}{
+		{[]reactor.Param{serial}, true}, {nil, false},
+		{[]reactor.Param{serial, {Name: "allowed_initiators", Value: "iqn.a"}}, false},
+	} {
+		if does, err := Handles(t.Context(), newFakeKernel(), &reactor.Agent{
+			Vendor: "heartbeat",
+			Type:   unitAgent,
+			Params: c.params,
+		}); does != c.does || err != nil {
 			t.Errorf("%v: %v, %v", c.params, does, err)
 		}
 	}

@@ -56,7 +56,8 @@ func (k *kernel) configureBackstore(store string, a *reactor.Agent) {
 		k.Set(store+"/enable", "1")
 	}
 	if have := k.Get(store + "/udev_path"); have != dev {
-		k.Fail(fmt.Errorf("the kernel's iSCSI target already exports %s as %s instead of %s; remove it with targetcli if it is unused", have, path.Base(store), dev))
+		k.Fail(fmt.Errorf("the kernel's iSCSI target already exports %s as %s instead of %s; "+
+			"remove it with targetcli if it is unused", have, path.Base(store), dev))
 	}
 	for _, id := range []attribute{{"vpd_unit_serial", a.Param("scsi_sn")}, {"product_id", a.Param("product_id")}} {
 		// Older kernels have no product_id.

@@ -38,15 +38,19 @@ func objectOf(a *reactor.Agent) object {
 	}
 	supported := func(names []string, known ...string) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return !validName.MatchString(name) }) &&
-			!slices.ContainsFunc(a.Params, func(p reactor.Param) bool { return p.Value != "" && !slices.Contains(known, p.Name) })
+			!slices.ContainsFunc(a.Params, func(p reactor.Param) bool {
+				return p.Value != "" && !slices.Contains(known, p.Name)
+			})
 	}
 	nqn, namespaceID, portID := a.Param("nqn"), cmp.Or(a.Param("namespace_id"), "1"), cmp.Or(a.Param("port_id"), "0")
 	switch {
 	case a.Type == "nvmet-subsystem" && supported([]string{nqn}, "nqn", "serial"):
 		return subsystem{root + "/subsystems/" + nqn, a}
-	case a.Type == "nvmet-namespace" && supported([]string{nqn, namespaceID}, "nqn", "namespace_id", "backing_path", "uuid", "nguid"):
+	case a.Type == "nvmet-namespace" && supported([]string{nqn, namespaceID}, "nqn", "namespace_id", "backing_path",
+		"uuid", "nguid"):
 		return namespace{root + "/subsystems/" + nqn, "/namespaces/" + namespaceID, a}
-	case a.Type == "nvmet-port" && supported([]string{a.Param("nqns"), portID}, "nqns", "port_id", "addr", "type", "addr_fam", "svcid"):
+	case a.Type == "nvmet-port" && supported([]string{a.Param("nqns"), portID}, "nqns", "port_id", "addr", "type",
+		"addr_fam", "svcid"):
 		return port{root + "/ports/" + portID, a}
 	}
 	return nil
@@ -138,7 +142,8 @@ func (n namespace) isRunning(t *configfs.Tree) bool {
 func (n namespace) start(t *configfs.Tree) {
 	switch device := n.exportedDevice(t); {
 	case n.isForeign(device):
-		t.Fail(fmt.Errorf("%s exports %s instead of %s; remove the directory if it is unused", n.dir(), device, n.Param("backing_path")))
+		t.Fail(fmt.Errorf("%s exports %s instead of %s; remove the directory if it is unused",
+			n.dir(), device, n.Param("backing_path")))
 	case !t.Has(n.subsystem):
 		t.Fail(fmt.Errorf("%s is missing; list the agent nvmet-subsystem before its namespaces", n.subsystem))
 	case device == "":

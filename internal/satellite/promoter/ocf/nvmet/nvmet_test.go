@@ -61,7 +61,8 @@ func agent(kind string, params ...string) *reactor.Agent {
 
 func target() []*reactor.Agent {
 	return []*reactor.Agent{agent("subsystem", "nqn=a:nvme:b", "serial=0a"),
-		agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd7", "uuid=u", "nguid=g"), agent("port", "nqns=a:nvme:b", "addr=10.0.0.9")}
+		agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd7", "uuid=u", "nguid=g"),
+		agent("port", "nqns=a:nvme:b", "addr=10.0.0.9")}
 }
 
 func startTarget(t *testing.T) kernel {
@@ -83,8 +84,13 @@ func startTarget(t *testing.T) kernel {
 
 func TestTargetLifecycle(t *testing.T) {
 	k := startTarget(t)
-	for file, want := range map[string]string{"subsystems/a:nvme:b/attr_serial": "0a", "subsystems/a:nvme:b/namespaces/1/device_uuid": "u",
-		"subsystems/a:nvme:b/namespaces/1/device_nguid": "g", "ports/0/addr_traddr": "10.0.0.9", "ports/0/addr_trsvcid": "4420"} {
+	for file, want := range map[string]string{
+		"subsystems/a:nvme:b/attr_serial":               "0a",
+		"subsystems/a:nvme:b/namespaces/1/device_uuid":  "u",
+		"subsystems/a:nvme:b/namespaces/1/device_nguid": "g",
+		"ports/0/addr_traddr":                           "10.0.0.9",
+		"ports/0/addr_trsvcid":                          "4420",
+	} {
 		if got := k.paths[root+"/"+file]; got != want {
 			t.Errorf("%s is %q, want %q", file, got, want)
 		}
@@ -102,7 +108,8 @@ func TestTargetLifecycle(t *testing.T) {
 func TestForeignObjectsAreKept(t *testing.T) {
 	k := startTarget(t)
 	before := maps.Clone(k.paths)
-	for _, a := range []*reactor.Agent{agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd8"), agent("port", "nqns=a:nvme:c", "addr=10.0.0.8"),
+	for _, a := range []*reactor.Agent{agent("namespace", "nqn=a:nvme:b", "backing_path=/dev/drbd8"),
+		agent("port", "nqns=a:nvme:c", "addr=10.0.0.8"),
 		agent("namespace", "nqn=a:nvme:missing", "backing_path=/dev/drbd8")} {
 		if err := Start(t.Context(), k, a, ""); err == nil {
 			t.Errorf("%v was started", a)
@@ -115,8 +122,15 @@ func TestForeignObjectsAreKept(t *testing.T) {
 
 func TestUnsupportedConfigurations(t *testing.T) {
 	k := kernel{paths: map[string]string{"/sys/module/nvmet": ""}}
-	for a, want := range map[*reactor.Agent]bool{target()[0]: true, nil: false, agent("subsystem", "nqn=a", "allowed_initiators=b"): false,
-		agent("subsystem", "nqn=../ports/1"): false, agent("subsystem", "nqn=*"): false, agent("subsystem"): false, agent("port", "nqns=a b"): false} {
+	for a, want := range map[*reactor.Agent]bool{
+		target()[0]: true,
+		nil:         false,
+		agent("subsystem", "nqn=a", "allowed_initiators=b"): false,
+		agent("subsystem", "nqn=../ports/1"):                false,
+		agent("subsystem", "nqn=*"):                         false,
+		agent("subsystem"):                                  false,
+		agent("port", "nqns=a b"):                           false,
+	} {
 		if handled, err := Handles(t.Context(), k, a); handled != want || err != nil {
 			t.Errorf("%v: %v, %v", a, handled, err)
 		}

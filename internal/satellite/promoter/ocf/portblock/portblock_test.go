@@ -40,7 +40,10 @@ func (m *fakeHost) Run(_ context.Context, c hostio.Cmd) (hostio.Result, error) {
 	case verb == "-I":
 		m.rules = append(m.rules, text)
 	case i < 0:
-		return hostio.Result{ExitCode: 1, Stderr: []byte("iptables: Bad rule (does a matching rule exist in that chain?).")}, nil
+		return hostio.Result{
+			ExitCode: 1,
+			Stderr:   []byte("iptables: Bad rule (does a matching rule exist in that chain?)."),
+		}, nil
 	case verb == "-D":
 		m.rules = slices.Delete(m.rules, i, i+1)
 	}
@@ -77,16 +80,26 @@ func (m *fakeHost) Glob(_ context.Context, pattern string) (out []string, err er
 }
 
 func agent(action, ip string) *reactor.Agent {
-	return &reactor.Agent{Vendor: "heartbeat", Type: "portblock", Instance: action, Params: []reactor.Param{{Name: "action", Value: action},
-		{Name: "ip", Value: ip}, {Name: "portno", Value: "3260"}, {Name: "protocol", Value: "tcp"}, {Name: "tickle_dir", Value: "/srv"}}}
+	return &reactor.Agent{
+		Vendor:   "heartbeat",
+		Type:     "portblock",
+		Instance: action,
+		Params: []reactor.Param{{Name: "action", Value: action},
+			{
+				Name:  "ip",
+				Value: ip,
+			}, {Name: "portno", Value: "3260"}, {Name: "protocol", Value: "tcp"}, {Name: "tickle_dir", Value: "/srv"}},
+	}
 }
 
 // TestFailover checks that the port is blocked while the service starts and stops and open while it runs, and
 // that the next node tickles the clients of the previous node.
 func TestFailover(t *testing.T) {
 	m, blocker, unblocker := newFakeHost(), agent(block, "10.0.0.9"), agent(unblock, "10.0.0.9")
-	m.clients = "ESTAB 0 0 10.0.0.9:3260 10.0.0.3:40001\nESTAB 0 0 10.0.0.9:22 10.0.0.3:40002\nTIME-WAIT 0 0 10.0.0.9:3260 10.0.0.3:40003\n"
-	step := func(name string, do func(context.Context, hostio.Host, *reactor.Agent, string) error, a *reactor.Agent, blocked, running bool) {
+	m.clients = "ESTAB 0 0 10.0.0.9:3260 10.0.0.3:40001\nESTAB 0 0 10.0.0.9:22 10.0.0.3:40002\n" +
+		"TIME-WAIT 0 0 10.0.0.9:3260 10.0.0.3:40003\n"
+	step := func(name string, do func(context.Context, hostio.Host, *reactor.Agent, string) error, a *reactor.Agent,
+		blocked, running bool) {
 		t.Helper()
 		for range 2 { // every step is idempotent
 			if err := do(t.Context(), m, a, "disk"); err != nil {
@@ -117,7 +130,8 @@ func TestFailover(t *testing.T) {
 
 	other := newFakeHost()
 	other.files["/srv/10.0.0.9"] = m.files["/srv/10.0.0.9"]
-	if err := Start(t.Context(), other, unblocker, "disk"); err != nil || !strings.Contains(other.tickled, "10.0.0.3:40001") {
+	if err := Start(t.Context(), other, unblocker, "disk"); err != nil ||
+		!strings.Contains(other.tickled, "10.0.0.3:40001") {
 		t.Errorf("the next node tickled %q: %v", other.tickled, err)
 	}
 }
@@ -137,7 +151,8 @@ func TestPortIsBlockedIfVolumeFails(t *testing.T) {
 // are left to the external agent.
 func TestIPv6AndUnsupportedConfigurations(t *testing.T) {
 	m := newFakeHost()
-	if err := Start(t.Context(), m, agent(block, "fd00::9"), "disk"); err != nil || !strings.HasPrefix(m.rules[0], "ip6tables ") {
+	if err := Start(t.Context(), m, agent(block, "fd00::9"), "disk"); err != nil ||
+		!strings.HasPrefix(m.rules[0], "ip6tables ") {
 		t.Errorf("the rules are %v: %v", m.rules, err)
 	}
 	unsupported := agent(unblock, "10.0.0.9")

@@ -78,7 +78,8 @@ func (a Access) call(ctx context.Context, action string, params url.Values, into
 	params.Set("Action", action)
 	params.Set("Version", apiVersion)
 	body := params.Encode()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(a.Endpoint, "/")+"/", strings.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(a.Endpoint, "/")+"/",
+		strings.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}

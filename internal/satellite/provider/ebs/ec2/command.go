@@ -38,7 +38,8 @@ func LocalMachine() (Machine, error) {
 // findDevice finds the device of an attached volume. An instance exposes a volume either as an NVMe device
 // whose serial number is the volume ID, or under the device name with which it was attached.
 func findDevice(id, device string) (string, bool, error) {
-	for _, name := range []string{"/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(id, "-", ""), device,
+	for _, name := range []string{"/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_" + strings.ReplaceAll(id, "-", ""),
+		device,
 		strings.Replace(device, "/dev/sd", "/dev/xvd", 1)} {
 		path, err := filepath.EvalSymlinks(name)
 		if err != nil {

@@ -129,8 +129,12 @@ func (m Machine) Create(ctx context.Context, w CreateRequest) error {
 			tags = map[string]string{}
 		}
 		tags[tagName], tags[tagUUID], tags[tagHost] = w.Pool+"/"+w.Name, w.UUID, m.Host
-		params := url.Values{"AvailabilityZone": {m.Zone}, "Size": {strconv.FormatInt(w.GiB, 10)}, "VolumeType": {w.Type},
-			"TagSpecification.1.ResourceType": {"volume"}}
+		params := url.Values{
+			"AvailabilityZone":                {m.Zone},
+			"Size":                            {strconv.FormatInt(w.GiB, 10)},
+			"VolumeType":                      {w.Type},
+			"TagSpecification.1.ResourceType": {"volume"},
+		}
 		for i, key := range slices.Sorted(maps.Keys(tags)) {
 			n := "TagSpecification.1.Tag." + strconv.Itoa(i+1)
 			params.Set(n+".Key", key)
@@ -160,7 +164,7 @@ func (m Machine) createOnce(ctx context.Context, uuid string, params url.Values)
 		if r, ok := errors.AsType[*APIError](err); ok && r.Code == "IdempotentParameterMismatch" {
 			continue
 		}
-		if err != nil || v.Status != "deleting" && v.Status != "deleted" {
+		if err != nil || (v.Status != "deleting" && v.Status != "deleted") {
 			return err
 		}
 	}
@@ -188,7 +192,11 @@ func (m Machine) Attach(ctx context.Context, pool, name, uuid string) error {
 		if err != nil {
 			return false, err
 		}
-		err = m.call(ctx, "AttachVolume", url.Values{"VolumeId": {v.ID}, "InstanceId": {m.Instance}, "Device": {device}}, nil)
+		err = m.call(ctx, "AttachVolume", url.Values{
+			"VolumeId":   {v.ID},
+			"InstanceId": {m.Instance},
+			"Device":     {device},
+		}, nil)
 		if r, ok := errors.AsType[*APIError](err); ok && r.Code == "IncorrectState" {
 			return false, nil // The volume is still being created.
 		}

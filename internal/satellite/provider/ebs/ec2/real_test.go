@@ -39,7 +39,13 @@ func server(t *testing.T) Access {
 			t.Log(log.String())
 		}
 	})
-	a := Access{Endpoint: "http://" + address, Region: "eu-central-1", Zone: "eu-central-1a", AccessKey: "AKIAEXAMPLE", SecretKey: "secret"}
+	a := Access{
+		Endpoint:  "http://" + address,
+		Region:    "eu-central-1",
+		Zone:      "eu-central-1a",
+		AccessKey: "AKIAEXAMPLE",
+		SecretKey: "secret",
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	wait := Machine{PollInterval: 100 * time.Millisecond}
@@ -55,7 +61,12 @@ func instance(t *testing.T, a Access, host string, used map[string]bool) Machine
 	var out struct {
 		ID string `xml:"instancesSet>item>instanceId"`
 	}
-	err := a.call(t.Context(), "RunInstances", url.Values{"ImageId": {"ami-12c6146b"}, "MinCount": {"1"}, "MaxCount": {"1"}, "Placement.AvailabilityZone": {a.Zone}}, &out)
+	err := a.call(t.Context(), "RunInstances", url.Values{
+		"ImageId":                    {"ami-12c6146b"},
+		"MinCount":                   {"1"},
+		"MaxCount":                   {"1"},
+		"Placement.AvailabilityZone": {a.Zone},
+	}, &out)
 	if err != nil || out.ID == "" {
 		t.Fatalf("cannot start instance %s: %v", host, err)
 	}
@@ -106,7 +117,8 @@ func TestVolumeLifecycle(t *testing.T) {
 	if seen, err := run(other, "list --pool ebs"); err != nil || len(seen) != 0 {
 		t.Errorf("another instance lists %+v: %v", seen, err)
 	}
-	for _, line := range []string{"delete --pool ebs --name r_00000 --uuid u2", "create --pool ebs --name r_00000 --uuid u2 --gib 1 --type gp3"} {
+	for _, line := range []string{"delete --pool ebs --name r_00000 --uuid u2",
+		"create --pool ebs --name r_00000 --uuid u2 --gib 1 --type gp3"} {
 		if _, err := run(m, line); err == nil {
 			t.Errorf("%q succeeded on a volume with a different UUID", line)
 		}
@@ -135,7 +147,13 @@ func TestVolumeLifecycle(t *testing.T) {
 func TestTargetVolume(t *testing.T) {
 	a, ctx := server(t), t.Context()
 	zone := Machine{Access: a, Host: TargetHost, PollInterval: 10 * time.Millisecond}
-	if err := zone.Create(ctx, CreateRequest{Pool: "EBSPool", Name: "r_00000", UUID: "u1", Type: "gp3", GiB: 1}); err != nil {
+	if err := zone.Create(ctx, CreateRequest{
+		Pool: "EBSPool",
+		Name: "r_00000",
+		UUID: "u1",
+		Type: "gp3",
+		GiB:  1,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	for _, host := range []string{"n1", "n2"} {

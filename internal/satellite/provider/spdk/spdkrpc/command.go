@@ -25,7 +25,14 @@ func Command(ctx context.Context, args []string, in io.Reader, out io.Writer) er
 	f := flag.NewFlagSet(Name, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	store, name, mib := f.String("store", "", ""), f.String("name", "", ""), f.Int64("mib", 0, "")
-	for option, value := range map[string]*string{"nqn": &x.nqn, "serial": &x.serial, "uuid": &x.uuid, "transport": &x.Transport, "address": &x.Address, "port": &x.Port} {
+	for option, value := range map[string]*string{
+		"nqn":       &x.nqn,
+		"serial":    &x.serial,
+		"uuid":      &x.uuid,
+		"transport": &x.Transport,
+		"address":   &x.Address,
+		"port":      &x.Port,
+	} {
 		f.StringVar(value, option, "", "")
 	}
 	f.IntVar(&x.nsid, "nsid", 0, "")

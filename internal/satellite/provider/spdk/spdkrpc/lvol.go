@@ -72,8 +72,13 @@ func (e Endpoint) list(ctx context.Context, store string, out io.Writer) error {
 		}
 	}
 	s := stores[0]
-	return json.NewEncoder(out).Encode(params{"UUID": s.UUID, "ClusterKiB": s.Cluster >> 10, "TotalKiB": s.Total * s.Cluster >> 10,
-		"FreeKiB": s.Free * s.Cluster >> 10, "Volumes": volumes})
+	return json.NewEncoder(out).Encode(params{
+		"UUID":       s.UUID,
+		"ClusterKiB": s.Cluster >> 10,
+		"TotalKiB":   s.Total * s.Cluster >> 10,
+		"FreeKiB":    s.Free * s.Cluster >> 10,
+		"Volumes":    volumes,
+	})
 }
 
 func describe(name string, b bdev, subsystems []subsystem) volume {

@@ -83,8 +83,12 @@ func (e Endpoint) export(ctx context.Context, alias string, x export) error {
 	// This fails if the transport already exists, so the error matters only if adding the listener also
 	// fails.
 	transportErr := e.call(ctx, "nvmf_create_transport", params{"trtype": x.Transport}, nil)
-	if err := e.call(ctx, "nvmf_subsystem_add_listener", params{"nqn": x.nqn, "listen_address": x.listener}, nil); err != nil {
-		return errors.Join(transportErr, fmt.Errorf("cannot listen on %s (properties NVMe/TRType, NVMe/PrefNic and NVMe/Port): %w", x.listener, err))
+	if err := e.call(ctx, "nvmf_subsystem_add_listener", params{
+		"nqn":            x.nqn,
+		"listen_address": x.listener,
+	}, nil); err != nil {
+		return errors.Join(transportErr,
+			fmt.Errorf("cannot listen on %s (properties NVMe/TRType, NVMe/PrefNic and NVMe/Port): %w", x.listener, err))
 	}
 	return nil
 }
@@ -96,10 +100,16 @@ func (e Endpoint) ensureSubsystem(ctx context.Context, x export) (subsystem, err
 	}
 	i := slices.IndexFunc(all, func(s subsystem) bool { return s.NQN == x.nqn })
 	if i < 0 {
-		return subsystem{}, e.call(ctx, "nvmf_create_subsystem", params{"nqn": x.nqn, "serial_number": x.serial, "model_number": modelNumber, "allow_any_host": true}, nil)
+		return subsystem{}, e.call(ctx, "nvmf_create_subsystem", params{
+			"nqn":            x.nqn,
+			"serial_number":  x.serial,
+			"model_number":   modelNumber,
+			"allow_any_host": true,
+		}, nil)
 	}
 	if all[i].Serial != x.serial {
-		return subsystem{}, fmt.Errorf("subsystem %s exists with a foreign serial number; remove it if it is not needed, or rename the resource", x.nqn)
+		return subsystem{}, fmt.Errorf("subsystem %s exists with a foreign serial number; "+
+			"remove it if it is not needed, or rename the resource", x.nqn)
 	}
 	return all[i], nil
 }

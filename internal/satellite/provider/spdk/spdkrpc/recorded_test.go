@@ -24,7 +24,8 @@ import (
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 )
 
-var record = flag.Bool("record", false, "record the responses of the local SPDK target, which needs an empty store lvs0 of at least 64 MiB")
+var record = flag.Bool("record", false,
+	"record the responses of the local SPDK target, which needs an empty store lvs0 of at least 64 MiB")
 
 // transcript contains requests and the responses of SPDK 23.05 on alternating lines.
 const transcript = "testdata/life.jsonl"
@@ -115,16 +116,38 @@ func TestVolumeLifecycle(t *testing.T) {
 		mib                                int64
 		identity, store, variable, wantErr string
 	}{
-		{mib: 8, variable: "SPDK_WRONG", wantErr: "401"}, {mib: 8, variable: "MASTER_PASSPHRASE", wantErr: "does not contain SPDK"},
+		{
+			mib:      8,
+			variable: "SPDK_WRONG",
+			wantErr:  "401",
+		}, {mib: 8, variable: "MASTER_PASSPHRASE", wantErr: "does not contain SPDK"},
 		{mib: 8, store: "absent", wantErr: "No such device"}, {mib: 1 << 20, wantErr: "does not have enough space"},
 		{mib: 5}, {volume: 1, mib: 4, identity: "stranger", wantErr: "foreign serial"}, {volume: 1, mib: 4},
 		{mib: 16}, {mib: 4}, {}, {volume: 1},
 	} {
-		pool := provider.Pool{Name: "fast", Kind: v1.ProviderKindRemoteSpdk, Backing: cmp.Or(s.store, "lvs0"),
-			Props: map[string]string{prefix + "ApiHost": host, prefix + "ApiPort": number, prefix + "UserPasswordEnv": cmp.Or(s.variable, "SPDK_PASSWORD")}}
-		fabric := &link.NVMe{Subsystem: "nqn.2018-02.linbit.linstor:r", Transport: "tcp", Address: "127.0.0.1", Port: 14420, Identity: s.identity}
-		err := converge(t.Context(), pool, provider.Volume{Name: fmt.Sprintf("%s_%05d", strings.Repeat("r", 48), s.volume), SizeKiB: s.mib << 10,
-			UUID: fmt.Sprintf("00000000-0000-4000-8000-%012d", s.volume), Export: &provider.Export{NVMe: fabric, Volume: s.volume}})
+		pool := provider.Pool{
+			Name:    "fast",
+			Kind:    v1.ProviderKindRemoteSpdk,
+			Backing: cmp.Or(s.store, "lvs0"),
+			Props: map[string]string{
+				prefix + "ApiHost":         host,
+				prefix + "ApiPort":         number,
+				prefix + "UserPasswordEnv": cmp.Or(s.variable, "SPDK_PASSWORD"),
+			},
+		}
+		fabric := &link.NVMe{
+			Subsystem: "nqn.2018-02.linbit.linstor:r",
+			Transport: "tcp",
+			Address:   "127.0.0.1",
+			Port:      14420,
+			Identity:  s.identity,
+		}
+		err := converge(t.Context(), pool, provider.Volume{
+			Name:    fmt.Sprintf("%s_%05d", strings.Repeat("r", 48), s.volume),
+			SizeKiB: s.mib << 10,
+			UUID:    fmt.Sprintf("00000000-0000-4000-8000-%012d", s.volume),
+			Export:  &provider.Export{NVMe: fabric, Volume: s.volume},
+		})
 		if (err != nil) != (s.wantErr != "") || !strings.Contains(fmt.Sprint(err), s.wantErr) {
 			t.Fatalf("%+v: %v", s, err)
 		}

@@ -82,7 +82,8 @@ func sendLocal(ctx context.Context, body []byte) (io.ReadCloser, error) {
 }
 
 func (e Endpoint) post(ctx context.Context, body []byte) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+net.JoinHostPort(e.Host, cmp.Or(e.Port, "8000")), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		"http://"+net.JoinHostPort(e.Host, cmp.Or(e.Port, "8000")), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +91,8 @@ func (e Endpoint) post(ctx context.Context, body []byte) (io.ReadCloser, error) 
 		// Without this check, a user who can set the property could send any secret in the environment to any
 		// host.
 		if name != "" && (!strings.Contains(name, "SPDK") || os.Getenv(name) == "") {
-			return nil, fmt.Errorf("the environment variable %s is not set for the controller, or its name does not contain SPDK", name)
+			return nil, fmt.Errorf("the environment variable %s is not set for the controller, "+
+				"or its name does not contain SPDK", name)
 		}
 	}
 	req.SetBasicAuth(cmp.Or(e.User, os.Getenv(e.UserEnv)), cmp.Or(e.Password, os.Getenv(e.PasswordEnv)))
