@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 )
@@ -85,12 +85,8 @@ func (w *planner) snapshot(
 	if !ok {
 		return nil, snapshotsUnsupportedError(pool)
 	}
-	source := provider.Volume{
-		UUID:    v.Source,
-		Name:    StorageName(resource, v.Suffix, v.Number),
-		SizeKiB: 1,
-		Props:   v.Props,
-	}
+	name := StorageName(resource, v.Suffix, v.Number)
+	source := provider.Volume{UUID: v.Source, Name: name, SizeKiB: 1, Props: v.Props}
 	snap := provider.Volume{
 		UUID:     v.UUID,
 		Name:     snapshotter.SnapshotName(source.Name, s.Name),

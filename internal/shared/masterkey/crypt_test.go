@@ -48,7 +48,8 @@ func TestKnownRecords(t *testing.T) {
 		if got, err := k.WrapForLinstor(passphrase, fakeRandom(0, 50, 100)); err != nil || got != want {
 			t.Errorf("WrapForLinstor = %+v, %v", got, err)
 		}
-		const sealed = "ZGVmZ2hpamtsbW5vcHFyczB32svVKa8tRM88J0eGaG2W+LXo1M4VwwTZh2jOGIllvYfxD8MWp2sAj7Uw31cG3KppfpeoLLme6UnAvzJca5w="
+		const sealed = "ZGVmZ2hpamtsbW5vcHFyczB32svVKa8tRM88J0eGaG2W+LXo1M4VwwTZh2j" +
+			"OGIllvYfxD8MWp2sAj7Uw31cG3KppfpeoLLme6UnAvzJca5w="
 		const secret = "volume secret, longer than one chunk of 32"
 		if got, err := k.Encrypt(secret, fakeRandom(50, 100)); err != nil || got != sealed {
 			t.Errorf("Encrypt = %s, %v", got, err)

@@ -23,7 +23,7 @@ import (
 	metrics "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	storage "github.com/holdfast-storage/holdfast/client"
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/manifest"
 	"github.com/holdfast-storage/holdfast/k8s/internal/operator/reconcile"
 )
@@ -112,14 +112,7 @@ func run(namespace, healthAddr, metricsAddr string, leaderElect bool, images map
 		Images:    images,
 		Operator:  self,
 		Rendered:  &manifest.Cache{},
-		Storage: func(controllers, token string, certificates *tls.Config) (*storage.Client, error) {
-			return storage.New(storage.Config{
-				Controllers: []string{controllers},
-				Token:       token,
-				TLS:         certificates,
-				UserAgent:   "holdfast-operator/" + version,
-			})
-		},
+		Storage:   newStorageClient,
 	})
 	if err != nil {
 		return err
@@ -159,4 +152,13 @@ func inspectOperatorPod(
 		}
 	}
 	return self, nil
+}
+
+func newStorageClient(controllers, token string, certificates *tls.Config) (*storage.Client, error) {
+	return storage.New(storage.Config{
+		Controllers: []string{controllers},
+		Token:       token,
+		TLS:         certificates,
+		UserAgent:   "holdfast-operator/" + version,
+	})
 }

@@ -72,9 +72,15 @@ func splitBrain(ctx context.Context, t *testing.T, l *vm.Lab) {
 	if a, b := sum(one, "vol_00000"), sum(two, "vol_00000"); a != b {
 		t.Errorf("the devices differ after the resync: %s and %s", a, b)
 	}
+	c.deleteSafetySnapshot(ctx, t, one, snap)
+}
+
+// deleteSafetySnapshot deletes the snapshot of the discarded data, after which the doctor must find no problem.
+func (c cluster) deleteSafetySnapshot(ctx context.Context, t *testing.T, n *vm.Node, snap string) {
+	t.Helper()
 	c.client(ctx, t, "snapshot", "delete", "vol", strings.TrimPrefix(snap, "vol_00000_"))
 	c.await(ctx, t, "the removal of the snapshot", func() (bool, string) {
-		out, _ := one.Shell(ctx, "lvs --noheadings -o lv_name vg")
+		out, _ := n.Shell(ctx, "lvs --noheadings -o lv_name vg")
 		return !strings.Contains(out, "before-heal-"), out
 	})
 	c.await(ctx, t, "the doctor to report no problems", func() (bool, string) {

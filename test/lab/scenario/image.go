@@ -31,19 +31,7 @@ mke2fs -q -t ext4 -O ^has_journal -d root image.ext4 "$(($(du -sm root | cut -f1
 // satelliteImage runs the satellites from the shipped image, with the namespaces and host paths of their
 // pod, on nodes with udev. Checksums are taken outside the container.
 func satelliteImage(ctx context.Context, t *testing.T, l *vm.Lab) {
-	c := cluster{lab: l}
-	startFromImage(ctx, t, l)
-	noError(t, l.StartController(ctx))
-	for _, n := range l.Nodes() {
-		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
-	}
-	c.awaitOnline(ctx, t)
-	for _, n := range l.Nodes() {
-		disk := strings.TrimSpace(must(ctx, t, n, "readlink", "-f", n.Disk(1)))
-		c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), disk, "--pool-name", "vg/pool",
-			"--storage-pool", pool)
-	}
-	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
+	c := bringUpFromImage(ctx, t, l)
 	spawn := func(name, layers, count string) {
 		c.client(ctx, t, "resource-group", "create", name, "--place-count", count, "--storage-pool", pool,
 			"--layer-list", layers)
@@ -189,4 +177,23 @@ func preparePod(t *testing.T) string {
 	}
 	fmt.Fprintf(&commands, "chroot /pod sh <<'END'\n%sEND\n", pod.InitContainers[0].Command[2])
 	return commands.String()
+}
+
+// bringUpFromImage starts the satellites from the image, and creates nodes, pools and the master passphrase.
+func bringUpFromImage(ctx context.Context, t *testing.T, l *vm.Lab) cluster {
+	t.Helper()
+	c := cluster{lab: l}
+	startFromImage(ctx, t, l)
+	noError(t, l.StartController(ctx))
+	for _, n := range l.Nodes() {
+		c.client(ctx, t, "node", "create", n.Name(), n.Addr(vm.NetA))
+	}
+	c.awaitOnline(ctx, t)
+	for _, n := range l.Nodes() {
+		disk := strings.TrimSpace(must(ctx, t, n, "readlink", "-f", n.Disk(1)))
+		c.client(ctx, t, "physical-storage", "create-device-pool", "lvmthin", n.Name(), disk, "--pool-name", "vg/pool",
+			"--storage-pool", pool)
+	}
+	c.client(ctx, t, "encryption", "create-passphrase", "--passphrase", "hush")
+	return c
 }

@@ -32,15 +32,7 @@ type Scenario struct {
 // All returns the scenarios in the order in which they run.
 func All() []Scenario {
 	drbd := []string{"drbd", "drbd_transport_tcp"}
-	return slices.Concat([]Scenario{
-		{Name: "lab/tools-and-modules", Run: tools},
-		{Name: "lab/lvm-thin-on-all-nodes", Run: lvmThin},
-		{Name: "lab/luks-key-on-stdin", Run: luks},
-		{Name: "lab/nvme-over-tcp", Run: nvme},
-		{Name: "lab/dm-writecache", Run: writecache},
-		{Name: "lab/power-off-while-writing", Run: powerOffWhileWriting},
-		{Name: "lab/partition-and-heal", Run: partition},
-		{Name: "lab/drbd-replicates", Modules: drbd, Run: drbdReplicates},
+	return slices.Concat(labScenarios(drbd), []Scenario{
 		{Name: "holdfast/spawn-grow-delete", Binaries: true, Run: spawnGrowDelete},
 		{Name: "holdfast/device-pools", Binaries: true, Run: devicePools},
 		{Name: "holdfast/zfs-pools", Modules: []string{"spl", "zfs"}, Binaries: true, Run: zfsPools},
@@ -100,6 +92,19 @@ func All() []Scenario {
 		{Name: "torture/drbd-on-lvm-thin", Nodes: vm.MaxNodes, Modules: drbd, Binaries: true, Unbounded: true,
 			Run: tortureCluster},
 	}, gatewayScenarios(drbd))
+}
+
+func labScenarios(drbd []string) []Scenario {
+	return []Scenario{
+		{Name: "lab/tools-and-modules", Run: tools},
+		{Name: "lab/lvm-thin-on-all-nodes", Run: lvmThin},
+		{Name: "lab/luks-key-on-stdin", Run: luks},
+		{Name: "lab/nvme-over-tcp", Run: nvme},
+		{Name: "lab/dm-writecache", Run: writecache},
+		{Name: "lab/power-off-while-writing", Run: powerOffWhileWriting},
+		{Name: "lab/partition-and-heal", Run: partition},
+		{Name: "lab/drbd-replicates", Modules: drbd, Run: drbdReplicates},
+	}
 }
 
 func doctorScenarios(drbd []string) []Scenario {

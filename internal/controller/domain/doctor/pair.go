@@ -228,17 +228,11 @@ func (d *doctor) checkPair(p *pair) {
 	if standAlone && obstacle != "" {
 		summary += " " + obstacle
 	}
-	if n := p.disklessNode(); standAlone && n != nil && n.inUse() {
-		summary += fmt.Sprintf(" %s is diskless and in use. If it has seen newer data than %s has, "+
-			"DRBD does not connect them until it is no longer in use.", n.Node, p.other(n).Node)
+	if standAlone {
+		summary += d.disklessHints(p)
 	}
-	if n := p.disklessNode(); standAlone && n != nil && len(d.facts.Uninspected) > 0 {
-		summary += fmt.Sprintf(" If %s has seen newer data than %s has, that data may be on %s, "+
-			"whose replica is inactive or being deleted. Activate that replica, or wait until it has been deleted.",
-			n.Node, p.other(n).Node, describe.List(d.facts.Uninspected))
-	}
-	futile := standAlone && reason != "" && p.isReconnectIneffective()
-	if futile {
+	ineffective := standAlone && reason != "" && p.isReconnectIneffective()
+	if ineffective {
 		summary += " " + p.manualRepairAdvice()
 	}
 	f.Message = strings.Join(append([]string{summary}, p.details...), " ")
@@ -252,7 +246,7 @@ func (d *doctor) checkPair(p *pair) {
 		Peer:        p.b.Node,
 		Reason:      reason,
 		Situation:   p.situation(),
-		Ineffective: futile,
+		Ineffective: ineffective,
 	}
 	if n := d.strandedDiskless(p); n != nil {
 		action.Kind, action.Node, action.Peer = v1.DoctorRestart, n.Node, p.other(n).Node
@@ -363,4 +357,22 @@ func (p *pair) reconnectSafety() (obstacle, reason string) {
 			target, cmp.Or(p.evidence, target+" has not started a new generation since"))
 	}
 	return "", ""
+}
+
+// disklessHints explains why the diskless node of a StandAlone pair, if there is one, may not reconnect.
+func (d *doctor) disklessHints(p *pair) (hints string) {
+	n := p.disklessNode()
+	if n == nil {
+		return ""
+	}
+	if n.inUse() {
+		hints += fmt.Sprintf(" %s is diskless and in use. If it has seen newer data than %s has, "+
+			"DRBD does not connect them until it is no longer in use.", n.Node, p.other(n).Node)
+	}
+	if len(d.facts.Uninspected) > 0 {
+		hints += fmt.Sprintf(" If %s has seen newer data than %s has, that data may be on %s, "+
+			"whose replica is inactive or being deleted. Activate that replica, or wait until it has been deleted.",
+			n.Node, p.other(n).Node, describe.List(d.facts.Uninspected))
+	}
+	return hints
 }

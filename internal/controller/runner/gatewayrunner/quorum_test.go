@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/hostio"
 	"github.com/holdfast-storage/holdfast/test/cluster/clustertest"
 	"github.com/holdfast-storage/holdfast/test/simhost"
@@ -49,14 +49,17 @@ func (h *servingHost) Run(ctx context.Context, c hostio.Cmd) (hostio.Result, err
 	}
 	result, err := h.Process.Run(ctx, c)
 	if errors.Is(drbd.WriteError("disk1"), syscall.EIO) {
-		reachable := slices.ContainsFunc(h.c.Services[h.node].Running(), func(name string) bool {
-			return strings.HasPrefix(name, "service_ip") || strings.HasPrefix(name, "portunblock")
-		})
+		reachable := slices.ContainsFunc(h.c.Services[h.node].Running(), admitsClients)
 		if reachable || !h.aborted.Load() {
 			h.c.t.Errorf("after %q, I/O fails while clients are connected", command)
 		}
 	}
 	return result, err
+}
+
+// admitsClients reports whether a service makes a target reachable.
+func admitsClients(service string) bool {
+	return strings.HasPrefix(service, "service_ip") || strings.HasPrefix(service, "portunblock")
 }
 
 // isolate cuts the replication links of a node.
@@ -134,6 +137,11 @@ func TestQuorumLostWhileTargetStops(t *testing.T) {
 		})
 		start := time.Now()
 		c.mustTarget("POST", "iscsi/"+diskTarget+"/stop", "")
+		// The request can return once the node is fenced and demoted, before its last services have stopped.
+		if running := c.Services[node].Running(); slices.ContainsFunc(running, admitsClients) {
+			t.Errorf("%s still serves clients: %v", node, running)
+		}
+		time.Sleep(time.Second) // simulated time
 		if running := c.Services[node].Running(); len(running) > 0 || time.Since(start) > 20*time.Second {
 			t.Errorf("after %s of simulated time, %s runs %v", time.Since(start), node, running)
 		}

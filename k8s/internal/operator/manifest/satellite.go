@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
-	"github.com/holdfast-storage/holdfast/k8s/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/k8s/api/v1"
 )
 
 const satellite = "linstor-satellite"
@@ -21,32 +21,7 @@ const satellite = "linstor-satellite"
 func Satellite(
 	s Settings, node string, spec *v1.LinstorSatelliteSpec, directories []string,
 ) ([]*unstructured.Unstructured, error) {
-	pod := podSpec{
-		Affinity: requiredAffinity(
-			&corev1.NodeSelector{
-				NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: []corev1.NodeSelectorRequirement{
-					{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}}}),
-		// The operator decides which nodes have satellites.
-		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
-	}
-	mounts := container{Name: satellite}
-	create, propagation := corev1.HostPathDirectoryOrCreate, corev1.MountPropagationHostToContainer
-	for i, d := range directories {
-		name := "pool-" + strconv.Itoa(i)
-		pod.Volumes = append(pod.Volumes, corev1.Volume{
-			Name:         name,
-			VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d, Type: &create}},
-		})
-		mounts.VolumeMounts = append(mounts.VolumeMounts, corev1.VolumeMount{
-			Name:             name,
-			MountPath:        d,
-			MountPropagation: &propagation,
-		})
-	}
-	if len(directories) > 0 {
-		pod.Containers = []container{mounts}
-	}
-	nodePatch, err := podPatch("DaemonSet", satellite, pod)
+	nodePatch, err := podPatch("DaemonSet", satellite, nodePod(node, directories))
 	if err != nil {
 		return nil, err
 	}
@@ -146,4 +121,34 @@ func convertPodPatch(p v1.Patch) (v1.Patch, error) {
 		return p, fmt.Errorf("cannot convert a pod patch: %w", err)
 	}
 	return v1.Patch{Patch: string(data), Target: &v1.Selector{Kind: "DaemonSet", Name: satellite}}, nil
+}
+
+// nodePod returns the part of a satellite's pod that pins it to a node and mounts the pool directories.
+func nodePod(node string, directories []string) podSpec {
+	pod := podSpec{
+		Affinity: requiredAffinity(
+			&corev1.NodeSelector{
+				NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchFields: []corev1.NodeSelectorRequirement{
+					{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}}}),
+		// The operator decides which nodes have satellites.
+		Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+	}
+	mounts := container{Name: satellite}
+	create, propagation := corev1.HostPathDirectoryOrCreate, corev1.MountPropagationHostToContainer
+	for i, d := range directories {
+		name := "pool-" + strconv.Itoa(i)
+		pod.Volumes = append(pod.Volumes, corev1.Volume{
+			Name:         name,
+			VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: d, Type: &create}},
+		})
+		mounts.VolumeMounts = append(mounts.VolumeMounts, corev1.VolumeMount{
+			Name:             name,
+			MountPath:        d,
+			MountPropagation: &propagation,
+		})
+	}
+	if len(directories) > 0 {
+		pod.Containers = []container{mounts}
+	}
+	return pod
 }

@@ -19,7 +19,7 @@ const mask = v1.MaskRemote
 // Routes returns the remote endpoints.
 func Routes() []routes.Route {
 	create, modify := mask|v1.MaskCreate, mask|v1.MaskModify
-	return []routes.Route{
+	return append([]routes.Route{
 		{Method: "GET", Path: "/remotes", Read: list},
 		{Method: "DELETE", Path: "/remotes", Mask: mask | v1.MaskDelete, Write: remove, NoWait: true},
 		{
@@ -68,6 +68,11 @@ func Routes() []routes.Route {
 			Write:        putLinstor,
 			NoWait:       true,
 		},
+	}, ebsRoutes(create, modify)...)
+}
+
+func ebsRoutes(create, modify v1.Code) []routes.Route {
+	return []routes.Route{
 		{
 			Method: "GET",
 			Path:   "/remotes/ebs",

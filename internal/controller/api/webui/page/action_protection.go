@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -118,38 +118,7 @@ func addSchedule() Action {
 		Back:   toProtection,
 		Title:  func(url.Values) string { return "New backup schedule" },
 		Text:   "The schedule has no effect until it is enabled for volumes.",
-		Fields: func(Facts, url.Values) []Field {
-			return []Field{{
-				Name:  "name",
-				Label: "Name",
-				Kind:  "text",
-			}, {
-				Name:  "full",
-				Label: "Full backups",
-				Kind:  "text",
-				Value: "0 2 * * 6",
-				Help:  "Cron expression (minute, hour, day, month, day of the week); the default is Saturdays at 02:00",
-			},
-				{
-					Name:  "incremental",
-					Label: "Incremental backups",
-					Kind:  "text",
-					Value: "0 2 * * 0-5",
-					Help:  "Cron expression; leave empty for none",
-				},
-				{
-					Name:  "keep",
-					Label: "Full backups to keep",
-					Kind:  "text",
-					Help:  "Includes their incrementals and snapshots; leave empty to keep all",
-				},
-				{
-					Name:  "restore_test",
-					Label: "Restore tests",
-					Kind:  "text",
-					Help:  "Cron expression, such as 0 6 * * 0; leave empty for none",
-				}}
-		},
+		Fields: scheduleFields,
 		Call: func(v url.Values) (Call, []FieldError) {
 			n, full, incremental := strings.TrimSpace(v.Get("name")), strings.TrimSpace(v.Get("full")),
 				strings.TrimSpace(v.Get("incremental"))
@@ -297,4 +266,34 @@ func deleteSchedule() Action {
 			}, nil
 		},
 	}
+}
+
+func scheduleFields(Facts, url.Values) []Field {
+	return []Field{{
+		Name:  "name",
+		Label: "Name",
+		Kind:  "text",
+	}, {
+		Name:  "full",
+		Label: "Full backups",
+		Kind:  "text",
+		Value: "0 2 * * 6",
+		Help:  "Cron expression (minute, hour, day, month, day of the week); the default is Saturdays at 02:00",
+	}, {
+		Name:  "incremental",
+		Label: "Incremental backups",
+		Kind:  "text",
+		Value: "0 2 * * 0-5",
+		Help:  "Cron expression; leave empty for none",
+	}, {
+		Name:  "keep",
+		Label: "Full backups to keep",
+		Kind:  "text",
+		Help:  "Includes their incrementals and snapshots; leave empty to keep all",
+	}, {
+		Name:  "restore_test",
+		Label: "Restore tests",
+		Kind:  "text",
+		Help:  "Cron expression, such as 0 6 * * 0; leave empty for none",
+	}}
 }
