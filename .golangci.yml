@@ -29,29 +29,34 @@ linters:
     revive:
       rules:
         - name: exported
+    modernize:
+      # Concatenating a few strings in a loop is clearer than a strings.Builder.
+      disable: [stringsbuilder]
     sloglint:
       no-global: all
       static-msg: true
   exclusions:
-    # Output to a terminal or buffer, and closing what was only read.
+    # Ignore errors from printing, and from closing files that were only read.
     presets: [std-error-handling]
     rules:
       - path: _test\.go
         linters: [errcheck, funlen, unparam]
-      # The same for the tests that providers share, which are in no test file.
+      # The providers' shared test suite is not in _test.go files.
       - path: ^internal/satellite/provider/providertest/
         linters: [errcheck]
-      # Only that a killed command has ended matters; assigning its error to nothing is
-      # an issue too.
+      # Only the exit of a killed command matters, not its error.
       - path: ^internal/satellite/oshost/command\.go$
-        source: case <-ended
+        source: case <-done
         linters: [errcheck]
-      # A call of a test's helper says what it is about, also where all say the same.
+      # These forward messages of libraries, which are not constant.
+      - path: ^internal/(platform/logging/http|controller/store/etcd/embedded/zap)\.go$
+        linters: [sloglint]
+      # Test helpers take their subject as an argument even if all callers pass the same value.
       - path: ^test/
         linters: [unparam]
 
 issues:
-  # Otherwise some of many alike are not shown.
+  # Report every finding.
   max-same-issues: 0
   max-issues-per-linter: 0
 

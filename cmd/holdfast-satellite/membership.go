@@ -71,8 +71,8 @@ func printStatus(out io.Writer, s *config.Satellite, asJSON bool) error {
 		return enc.Encode(st)
 	}
 	line := func(name, value string) { fmt.Fprintf(out, "%-10s %s\n", name, value) }
-	switch {
-	case st.Identity == "":
+	switch st.Identity {
+	case "":
 		line("Identity:", "none yet (generated when the satellite first starts)")
 	default:
 		line("Identity:", st.Identity)
@@ -92,7 +92,7 @@ func printStatus(out io.Writer, s *config.Satellite, asJSON bool) error {
 }
 
 func join(st daemon.Streams, s *config.Satellite) error {
-	token := ""
+	var token string
 	if len(s.Args) == 1 {
 		token = s.Args[0]
 	} else {

@@ -1,6 +1,10 @@
 package cli
 
-import "github.com/holdfast-storage/holdfast/internal/cli/args"
+import (
+	"slices"
+
+	"github.com/holdfast-storage/holdfast/internal/cli/args"
+)
 
 // Described is a command with its arguments, for generating reference documentation.
 type Described struct {
@@ -16,7 +20,7 @@ func Describe(list []*Command) []Described { return describe(nil, list) }
 
 func describe(path []string, list []*Command) (out []Described) {
 	for _, c := range visible(list) {
-		here := append(path[:len(path):len(path)], c.Name)
+		here := append(slices.Clip(path), c.Name)
 		d := Described{Path: here, Command: c}
 		if c.Run != nil {
 			d.Spec = &args.Spec{}

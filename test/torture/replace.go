@@ -1,11 +1,12 @@
 package torture
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/client"
 )
 
@@ -93,7 +94,7 @@ func (r *run) addReplacements(ctx context.Context, moves []move) error {
 			replicas, err := r.API.Resources.View(ctx, client.Filter("resources", m.res.name),
 				client.Filter("nodes", m.to))
 			if err != nil || len(replicas) != 1 {
-				return fmt.Errorf("%d replicas are listed: %v", len(replicas), err)
+				return cmp.Or(err, fmt.Errorf("%d replicas are listed", len(replicas)))
 			}
 			return errorOf(r.usable(replicas[0], m.res))
 		})

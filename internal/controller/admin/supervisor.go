@@ -197,7 +197,7 @@ var errNotRunning = errors.New("no controller is running on this host")
 func (req controlRequest) send(ctx context.Context, c *config.Controller, w io.Writer) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", socketPath(c))
 	if err != nil {
-		return fmt.Errorf("%w (%v)", errNotRunning, err)
+		return fmt.Errorf("%w (%w)", errNotRunning, err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()

@@ -3,6 +3,7 @@ package adopt_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"regexp"
@@ -71,7 +72,7 @@ func get(t *testing.T, w *model.World, request string) any {
 	}
 	for _, r := range all.Routes() {
 		params, ok := matchRoute(r.Path, u.Path)
-		if r.Method != "GET" || !ok || r.Read == nil {
+		if r.Method != http.MethodGet || !ok || r.Read == nil {
 			continue
 		}
 		response, err := r.Read(w, &routes.Request{Path: params, Query: u.Query(), Now: time.Unix(1800000000, 0)})

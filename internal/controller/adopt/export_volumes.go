@@ -2,11 +2,12 @@ package adopt
 
 import (
 	"encoding/base64"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
@@ -102,9 +103,7 @@ func trimGeneration(props map[string]string) map[string]string {
 		return props
 	}
 	out := map[string]string{}
-	for k, v := range props {
-		out[k] = v
-	}
+	maps.Copy(out, props)
 	out[generation] = strings.TrimLeft(out[generation], "0")
 	return out
 }

@@ -7,7 +7,7 @@ import (
 	"maps"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 	"github.com/holdfast-storage/holdfast/internal/satellite/provider"
 	"github.com/holdfast-storage/holdfast/internal/shared/capability"
@@ -70,7 +70,7 @@ func (t *transfer) open(
 		return nil, nil, apierror.New(v1.FailImplError, "This satellite cannot read its volumes.").
 			Fix("Report this as a bug.")
 	}
-	if err := t.runSteps(ctx, d, access.Open); err != nil {
+	if err := t.runSteps(ctx, access.Open); err != nil {
 		return nil, nil, err
 	}
 	disk, err := disks.OpenDisk(ctx, access.Path, write)
@@ -80,7 +80,7 @@ func (t *transfer) open(
 			disk.Close())
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, t.runSteps(context.WithoutCancel(ctx), d, access.Close))
+		return nil, nil, errors.Join(err, t.runSteps(context.WithoutCancel(ctx), access.Close))
 	}
 	return disk, func(complete bool) error {
 		if complete && write {
@@ -91,11 +91,11 @@ func (t *transfer) open(
 		if err := disk.Close(); err != nil || (!complete && write) {
 			return err
 		}
-		return t.runSteps(context.WithoutCancel(ctx), d, access.Close)
+		return t.runSteps(context.WithoutCancel(ctx), access.Close)
 	}, nil
 }
 
-func (t *transfer) runSteps(ctx context.Context, d shipDevice, steps []provider.Step) error {
+func (t *transfer) runSteps(ctx context.Context, steps []provider.Step) error {
 	for _, st := range steps {
 		if err := t.a.runStep(ctx, t.job.Resource, plannedStep{Step: st, layer: v1.LayerTypeStorage}); err != nil {
 			return stepError(t.job.Resource, plannedStep{Step: st, volume: -1}, err)

@@ -98,8 +98,7 @@ func claim(t *testing.T, a pki.Authority, m *Member, now time.Time) error {
 }
 
 func connState(err error) model.ConnState {
-	var r *link.Refused
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*link.Refused](err); ok {
 		return model.ConnState(r.State)
 	}
 	return ""

@@ -168,7 +168,7 @@ func (s *supervisor) act(ctx context.Context, decision reactor.Action) {
 			<-s.outcome
 		}
 		ctx, s.cancel = context.WithCancel(ctx)
-		go func() { s.worker.stop(ctx); s.outcome <- reactor.Done }()
+		go func() { s.stop(ctx); s.outcome <- reactor.Done }()
 	case reactor.Freeze, reactor.Thaw:
 		s.log.Warn("quorum changed; freezing or thawing the services", "action", string(decision))
 		s.freezeOrThaw(ctx, decision)
@@ -178,7 +178,7 @@ func (s *supervisor) act(ctx context.Context, decision reactor.Action) {
 // startAsync starts the services in the background. If they are resumed, some may already be running.
 func (s *supervisor) startAsync(ctx context.Context, resumed bool) {
 	ctx, s.cancel = context.WithCancel(ctx)
-	go func() { s.outcome <- s.worker.start(ctx, resumed) }()
+	go func() { s.outcome <- s.start(ctx, resumed) }()
 }
 
 // wait waits for an event, for a running operation to finish, or for the time limit.

@@ -113,7 +113,7 @@ func TestFullAndIncremental(t *testing.T) {
 // uploading a recorded part again.
 func TestResume(t *testing.T) {
 	b, v := shippingtest.New(), filled(2)
-	for kill := 0; kill < 4; kill++ {
+	for kill := range 4 {
 		ctx, cancel := context.WithCancel(t.Context())
 		var saved shipping.Progress
 		s := shipping.Sender{Store: b, Retry: quickRetry(), Save: func(p shipping.Progress) error {

@@ -80,7 +80,7 @@ func (n node) run(ctx context.Context) error {
 			StateDir:  filepath.Join(n.dir, "satellite"),
 			ClaimTime: time.Hour,
 			Workers:   2,
-			Log:       slog.With("node", n.machine.Name()),
+			Log:       slog.New(slog.NewTextHandler(os.Stderr, nil)).With("node", n.machine.Name()),
 			Version:   "simulated",
 		})
 	})

@@ -118,7 +118,7 @@ find /var/lib/linstor.d -name '*.res'
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range strings.Fields(found) {
+		for name := range strings.FieldsSeq(found) {
 			out = append(out, n.Name()+": "+name)
 		}
 	}

@@ -95,7 +95,7 @@ func TestCrossOriginSOSReportIsRejected(t *testing.T) {
 	for site, allowed := range map[string]bool{"cross-site": false, "same-origin": true, "": true} {
 		for route, wantOK := range map[string]bool{"GET /v1/sos-report": allowed, "GET /v1/nodes": true} {
 			_, path, _ := strings.Cut(route, " ")
-			r := httptest.NewRequest("GET", "http://10.0.0.1:3370"+path, nil)
+			r := httptest.NewRequest(http.MethodGet, "http://10.0.0.1:3370"+path, nil)
 			if site != "" {
 				r.Header.Set("Sec-Fetch-Site", site)
 			}

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
 )
@@ -45,8 +45,7 @@ func decode(r *http.Request, into any, optional bool) error {
 			"Send the object as JSON.")
 	}
 	err = decodeStrict(data, into)
-	var typ *json.UnmarshalTypeError
-	if errors.As(err, &typ) {
+	if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		if data, coerceErr := coerce(data, reflect.TypeOf(into)); coerceErr == nil {
 			err = decodeStrict(data, into)
 		}

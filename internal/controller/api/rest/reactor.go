@@ -86,7 +86,7 @@ func (s *Server) reactor(r *http.Request) (any, error) {
 func (s *Server) reactorOn(ctx context.Context, node string, cmd wire.ReactorRequest) v1.ReactorExecResponse {
 	out := v1.ReactorExecResponse{Node: node}
 	peer, ok := s.cfg.Satellites.Peer(node)
-	err := error(nil)
+	var err error
 	var a wire.ReactorResponse
 	if ok {
 		a, err = peer.Reactor(ctx, cmd)

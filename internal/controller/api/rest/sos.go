@@ -170,7 +170,7 @@ func (s *Server) nodeFiles(ctx context.Context, node string, since time.Time) []
 	defer cancel()
 	reports := s.reportFiles(node, since)
 	peer, ok := s.cfg.Satellites.Peer(node)
-	err := error(nil)
+	var err error
 	var a wire.CollectResponse
 	if ok {
 		a, err = peer.Collect(ctx, wire.CollectRequest{Fence: s.cfg.Satellites.Fence(), Since: since})
@@ -225,7 +225,7 @@ func (s *Server) controllerFiles(ctx context.Context, req sosRequest) []wire.Col
 	}
 	w := s.cfg.Engine.World()
 	for name, path := range sosLists() {
-		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool { return rt.Method == "GET" && rt.Path == path })
+		i := slices.IndexFunc(s.cfg.Routes, func(rt routes.Route) bool { return rt.Method == http.MethodGet && rt.Path == path })
 		if i < 0 {
 			add(name, nil, fmt.Errorf("no such endpoint: GET %s", path))
 			continue

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -61,7 +61,7 @@ func TestActionResults(t *testing.T) {
 			h := scriptedSite(t, v1.Plan{}, c.status, c.response)
 			hash := regexp.MustCompile(`name="plan_hash" value="(\w+)"`).
 				FindStringSubmatch(get(h, "/do/evacuate?node=n1").Body.String())
-			r, w := httptest.NewRequest("POST", "/do/evacuate",
+			r, w := httptest.NewRequest(http.MethodPost, "/do/evacuate",
 				strings.NewReader("node=n1&step=do&plan_hash="+hash[1])), httptest.NewRecorder()
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 			h.ServeHTTP(w, r)

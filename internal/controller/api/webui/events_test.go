@@ -64,7 +64,7 @@ func TestTooManyStreams(t *testing.T) {
 	}
 	s.EndStreams() // An accepted stream would then end immediately.
 	w := httptest.NewRecorder()
-	if s.events(w, httptest.NewRequest("GET", "/web/events", nil)); w.Code != http.StatusServiceUnavailable {
+	if s.events(w, httptest.NewRequest(http.MethodGet, "/web/events", nil)); w.Code != http.StatusServiceUnavailable {
 		t.Errorf("stream beyond the limit: status = %d", w.Code)
 	}
 }

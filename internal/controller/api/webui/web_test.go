@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/webui"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -49,7 +49,7 @@ func newSite(t testing.TB, w *model.World, token string) http.Handler {
 
 func get(h http.Handler, path string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 	return w
 }
 
@@ -83,7 +83,7 @@ func TestPagesAndAPI(t *testing.T) {
 func TestLogin(t *testing.T) {
 	h := newSite(t, model.NewWorld(), "secret")
 	post := func(path string, form url.Values, cookies ...*http.Cookie) *httptest.ResponseRecorder {
-		r := httptest.NewRequest("POST", path, strings.NewReader(form.Encode()))
+		r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		for _, c := range cookies {
 			r.AddCookie(c)
@@ -123,7 +123,7 @@ func TestLogin(t *testing.T) {
 			t.Errorf("the login redirects to %q", to)
 		}
 	}
-	r := httptest.NewRequest("GET", "/", nil)
+	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.AddCookie(c)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
@@ -136,7 +136,7 @@ func TestLogin(t *testing.T) {
 func TestLargeLoginFormIsRejected(t *testing.T) {
 	h := newSite(t, model.NewWorld(), "secret")
 	for length, want := range map[int]int{10: http.StatusUnauthorized, 100 << 10: http.StatusBadRequest} {
-		r := httptest.NewRequest("POST", "/web/login", strings.NewReader("token="+strings.Repeat("a", length)))
+		r := httptest.NewRequest(http.MethodPost, "/web/login", strings.NewReader("token="+strings.Repeat("a", length)))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)
@@ -163,7 +163,7 @@ func TestReadOnlyUser(t *testing.T) {
 		!strings.Contains(body, "Add node") || !strings.Contains(body, "You have read-only access") {
 		t.Errorf("a read-only user is offered actions, or the read-only notice is missing: %s", body)
 	}
-	r := httptest.NewRequest("GET", "/nodes", nil)
+	r := httptest.NewRequest(http.MethodGet, "/nodes", nil)
 	r.AddCookie(&http.Cookie{Name: "holdfast-token", Value: "operator"})
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 )
 
@@ -122,7 +122,7 @@ func TestSurvivingDependent(t *testing.T) {
 	if got := c.SurvivingDependent(full, []*backupmanifest.Backup{full, middle}); got != top {
 		t.Errorf("the full backup is needed by %+v", got)
 	}
-	full.Manifest.BasedOn = top.Name.ManifestKey()
+	full.Manifest.BasedOn = top.ManifestKey()
 	if got := c.SurvivingDependent(full, []*backupmanifest.Backup{full, middle, top}); got != nil {
 		t.Errorf("a cycle that is deleted entirely is needed by %+v", got)
 	}

@@ -58,7 +58,7 @@ func TestQuota(t *testing.T) {
 			}
 			first.PutGroup(&model.Group{Name: "shop", Props: props})
 			first.PutDefinition(&model.Definition{Name: "web", Group: "Shop", Volumes: tt.before})
-			tx := first.World.Begin(model.Env{})
+			tx := first.Begin(model.Env{})
 			tx.PutDefinition(&model.Definition{Name: "web", Group: "Shop", Volumes: tt.after})
 			err := quota.Check(tx)
 			if (err != nil) != tt.rejected {

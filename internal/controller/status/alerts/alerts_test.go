@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -288,7 +288,7 @@ func TestStatus(t *testing.T) {
 func TestSameCauseIsOneAlert(t *testing.T) {
 	w := newWorld(func(c *tx) {
 		d, _ := c.Definitions.Get("web")
-		for _, name := range strings.Fields("a b c") {
+		for name := range strings.FieldsSeq("a b c") {
 			next := *d
 			next.Name = name
 			c.PutDefinition(&next)

@@ -33,7 +33,8 @@ func allMembers(w *model.World) map[string][]member {
 	}
 	all, online := make([]member, 0, w.Resources.Len()), map[string]bool{}
 	for r := range w.Resources.All {
-		m, known := member{Resource: r}, false
+		m := member{Resource: r}
+		var known bool
 		if m.online, known = online[r.Node]; !known {
 			m.online = w.Online(r.Node)
 			online[r.Node] = m.online

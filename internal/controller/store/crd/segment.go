@@ -122,7 +122,8 @@ func (d *DB) mergeInBackground(l store.Lease) {
 	d.merging.Go(func() {
 		ctx, cancel := context.WithTimeout(d.bgCtx, mergeTimeout)
 		defer cancel()
-		for more, err := true, error(nil); more; {
+		for more := true; more; {
+			var err error
 			if more, err = d.merge(ctx, l); err != nil && d.bgCtx.Err() == nil {
 				d.log.Warn("failed to merge database segments; will retry after later changes", "err", err)
 			}

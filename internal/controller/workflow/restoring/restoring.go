@@ -121,8 +121,8 @@ func CheckVolumes(s *model.SnapshotDefinition, d *model.Definition) error {
 	return nil
 }
 
-// RestoringReplica returns a replica that has yet to be created from a node's part of a snapshot.
-func RestoringReplica(w *model.World, s *model.SnapshotDefinition, node string) (*model.Resource, bool) {
+// ReplicaInProgress returns a replica that has yet to be created from a node's part of a snapshot.
+func ReplicaInProgress(w *model.World, s *model.SnapshotDefinition, node string) (*model.Resource, bool) {
 	for r := range w.ResourcesOn(node) {
 		if r.Deleting == nil && slices.ContainsFunc(r.Volumes, func(v model.Volume) bool {
 			return v.From != nil && model.Key(v.From.Definition) == model.Key(s.Definition) &&

@@ -94,8 +94,8 @@ func NonEmpty(key string, levels ...Level) string {
 // is no such key.
 func Merge(prefixes []string, levels ...Level) map[string]string {
 	var out map[string]string
-	for i := len(levels) - 1; i >= 0; i-- {
-		for key, value := range levels[i].Props {
+	for _, level := range slices.Backward(levels) {
+		for key, value := range level.Props {
 			if !slices.ContainsFunc(prefixes, func(p string) bool { return key != p && strings.HasPrefix(key, p) }) {
 				continue
 			}

@@ -27,7 +27,7 @@ func FinishCleanup(tx *model.Tx, t *model.Transfer) {
 	s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 	ownsSnapshot := ok && t.OwnsSnapshot && s.UUID == t.SnapshotUUID
 	if ownsSnapshot && s.Deleting == nil {
-		if _, inUse := restoringReplica(tx.World, s); inUse {
+		if isBeingRestored(tx.World, s) {
 			return // a replica is being restored from it; retry on the next poll
 		}
 		snapshotting.Abort(tx, s)
@@ -38,13 +38,12 @@ func FinishCleanup(tx *model.Tx, t *model.Transfer) {
 	markDone(tx, t)
 }
 
-func restoringReplica(w *model.World, s *model.SnapshotDefinition) (*model.Resource, bool) {
-	for _, n := range s.Nodes {
-		if r, inUse := restoring.RestoringReplica(w, s, n.Node); inUse {
-			return r, true
-		}
-	}
-	return nil, false
+// isBeingRestored reports whether a replica is still being restored from a snapshot on any node.
+func isBeingRestored(w *model.World, s *model.SnapshotDefinition) bool {
+	return slices.ContainsFunc(s.Nodes, func(n model.SnapshotNode) bool {
+		_, inUse := restoring.ReplicaInProgress(w, s, n.Node)
+		return inUse
+	})
 }
 
 // dropDefinition deletes the resource definition that a restore created, if it has no replicas and no
@@ -160,7 +159,7 @@ func FinishRestores(tx *model.Tx) {
 		}
 		s, ok := tx.Snapshots.Get(t.Definition, t.Snapshot)
 		if ok {
-			if _, inUse := restoringReplica(tx.World, s); inUse || rollback.IsSnapshotNeeded(tx.World, s) {
+			if isBeingRestored(tx.World, s) || rollback.IsSnapshotNeeded(tx.World, s) {
 				continue
 			}
 			if s.Deleting == nil {

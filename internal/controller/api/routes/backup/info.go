@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/platform/apierror"
@@ -83,7 +83,7 @@ func info(w *model.World, r *routes.Request) (any, error) {
 	out := v1.BackupInfo{
 		Rsc:       b.Resource,
 		Snap:      b.SnapshotName(),
-		Full:      chain[0].Name.ManifestKey(),
+		Full:      chain[0].ManifestKey(),
 		Latest:    b.ID(),
 		Count:     int32(len(chain)),
 		Storpools: []v1.BackupInfoStorPool{},

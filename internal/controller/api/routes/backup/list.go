@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -76,7 +76,7 @@ func renderBackup(c *backupmanifest.Catalog, b *backupmanifest.Backup, damage *m
 		OriginSnap:        b.SnapshotName(),
 		OriginNode:        b.Manifest.Node,
 		BasedOnID:         b.Manifest.BasedOn,
-		S3:                &v1.BackupS3{MetaName: b.Name.ManifestKey()},
+		S3:                &v1.BackupS3{MetaName: b.ManifestKey()},
 		Vlms:              []v1.BackupVolumes{},
 	}
 	for _, nr := range b.Numbers() {

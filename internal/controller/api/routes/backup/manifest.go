@@ -1,12 +1,13 @@
 package backup
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/holdfast-storage/holdfast/api/link/v1"
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/backupmanifest"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/render"
 	"github.com/holdfast-storage/holdfast/internal/shared/masterkey"
@@ -80,12 +81,12 @@ func masterKey(w *model.World) *masterkey.Record {
 // layers describes the layer stack that the data was written with.
 func layers(w *model.World, n model.SnapshotNode, rep link.ShipReport) backupmanifest.Layer {
 	var below []backupmanifest.Layer
-	for i := len(n.Stack) - 1; i >= 0; i-- {
-		l := backupmanifest.Layer{Kind: strings.ToLower(string(n.Stack[i])), Children: below}
+	for _, v := range slices.Backward(n.Stack) {
+		l := backupmanifest.Layer{Kind: strings.ToLower(string(v)), Children: below}
 		if below == nil {
 			l.Children = []backupmanifest.Layer{}
 		}
-		if n.Stack[i] == v1.LayerTypeDrbd {
+		if v == v1.LayerTypeDrbd {
 			zero, one := 0, 1
 			l.DRBD = &backupmanifest.DRBDDefinition{
 				PeerSlots:    n.PeerSlots,

@@ -83,7 +83,7 @@ func startDelete(
 	}
 	for _, b := range slices.Backward(picked) { // delete incrementals before their bases
 		t.Definition = b.Resource
-		t.Objects = append(append(t.Objects, b.Name.ManifestKey()), b.OwnObjects()...)
+		t.Objects = append(append(t.Objects, b.ManifestKey()), b.OwnObjects()...)
 		forgetBackup(tx, rem, b, keepSnapshots)
 	}
 	tx.PutTransfer(t)
@@ -114,7 +114,7 @@ func selectForDelete(w *model.World, r *routes.Request) (picked []*backupmanifes
 		b := &r.Catalog.Backups[i]
 		switch {
 		case id != "" && b.ID() != backupmanifest.IDOf(id), prefix != "" && !strings.HasPrefix(b.ID(), prefix),
-			key != "" && b.Name.ManifestKey() != key && !slices.Contains(b.Objects(), key),
+			key != "" && b.ManifestKey() != key && !slices.Contains(b.Objects(), key),
 			!before.IsZero() && !time.UnixMilli(b.Manifest.Started).Before(before),
 			q("resource_name") != "" && model.Key(q("resource_name")) != model.Key(b.Resource),
 			q("node_name") != "" && model.Key(q("node_name")) != model.Key(b.Manifest.Node),
@@ -160,13 +160,13 @@ func resolveDependents(
 		return picked, nil, nil
 	}
 	var out []v1.ApiCallRc
-	for i := len(picked) - 1; i >= 0; i-- {
-		dependent := r.Catalog.SurvivingDependent(picked[i], picked)
+	for i, p := range slices.Backward(picked) {
+		dependent := r.Catalog.SurvivingDependent(p, picked)
 		if dependent == nil {
 			continue
 		}
 		message, cause := fmt.Sprintf("Cannot delete backup '%s'.",
-			picked[i].ID()), "backup '"+dependent.ID()+"' is an incremental of it"
+			p.ID()), "backup '"+dependent.ID()+"' is an incremental of it"
 		if r.Query.Get("id")+r.Query.Get("s3key") != "" {
 			return nil, nil, apierror.New(v1.FailDependendBackup, "%s", message).Because("%s", cause).
 				Fix("Delete the incremental backup first, or delete both with --cascade.")
@@ -216,7 +216,7 @@ func forgetBackup(tx *model.Tx, rem string, b *backupmanifest.Backup, keepSnapsh
 	if s.Deleting != nil || snapshotting.TransferUsing(tx.World, s) != nil {
 		return
 	}
-	if _, copying := restoringReplica(tx.World, s); !copying {
+	if !isBeingRestored(tx.World, s) {
 		snapshotting.Abort(tx, s)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/remote"
 	"github.com/holdfast-storage/holdfast/internal/controller/api/routes/schedule"
@@ -92,7 +92,7 @@ func ApplyRetention(tx *model.Tx, t *model.Transfer, c *backupmanifest.Catalog) 
 
 func deleteSnapshots(tx *model.Tx, old []*model.SnapshotDefinition) {
 	for _, snap := range old {
-		if _, inUse := restoringReplica(tx.World, snap); !inUse && snapshotting.TransferUsing(tx.World, snap) == nil {
+		if !isBeingRestored(tx.World, snap) && snapshotting.TransferUsing(tx.World, snap) == nil {
 			snapshotting.Abort(tx, snap)
 		}
 	}

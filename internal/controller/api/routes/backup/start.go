@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -202,9 +203,7 @@ func setShippingStatus(tx *model.Tx, t *model.Transfer, status string) {
 	}
 	next := *s
 	next.Props = map[string]string{}
-	for k, v := range s.Props {
-		next.Props[k] = v
-	}
+	maps.Copy(next.Props, s.Props)
 	next.Props[prefix+"ShippingStatus"] = status
 	if t.Kind == model.TransferBackup {
 		next.Props[prefix+"BackupTargetRemote"] = t.Remote

@@ -55,7 +55,7 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 		return nil, err
 	}
 	private := v1.GatewayVolume{SizeKiB: gatewayconf.PrivateKiB, FileSystem: gatewayconf.PrivateFileSystem}
-	if _, err := p.defineVolume(tx, t, d, private, false); err != nil {
+	if err := p.defineVolume(tx, t, d, private, false); err != nil {
 		return nil, err
 	}
 	for _, v := range in.Volumes {
@@ -65,7 +65,7 @@ func (p protocol) create(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, error
 		if err := p.checkVolume(t, &v); err != nil {
 			return nil, err
 		}
-		if _, err := p.defineVolume(tx, t, d, v, in.GrossSize); err != nil {
+		if err := p.defineVolume(tx, t, d, v, in.GrossSize); err != nil {
 			return nil, err
 		}
 	}
@@ -144,9 +144,9 @@ func (p protocol) ensureGroup(tx *model.Tx, requested string) (string, error) {
 // defineVolume creates the volume definition for a volume of the target.
 func (p protocol) defineVolume(
 	tx *model.Tx, t *model.Target, d *model.Definition, v v1.GatewayVolume, gross bool,
-) (*model.VolumeDefinition, error) {
+) error {
 	if _, exists := t.Volume(v.Number); exists {
-		return nil, invalidField("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number),
+		return invalidField("volumes", fmt.Sprintf("there are two volumes with the number %d", v.Number),
 			"Use a unique number for each volume.")
 	}
 	props := map[string]string{}
@@ -167,11 +167,11 @@ func (p protocol) defineVolume(
 		Props:   props,
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	t.Volumes = append(t.Volumes, model.TargetVolume{Number: v.Number, FileSystem: v.FileSystem, Path: v.ExportPath,
 		Identity: gatewayconf.IdentityOf(p.kind, t.ID, d.UUID, vd.UUID, v.Number)})
-	return vd, nil
+	return nil
 }
 
 // modify changes the client-facing settings of a target. Its ID and resource cannot be changed.
@@ -244,7 +244,7 @@ func (p protocol) putVolume(tx *model.Tx, r *routes.Request) ([]v1.ApiCallRc, er
 			return err
 		}
 		gross := slices.ContainsFunc(d.Volumes, func(v model.VolumeDefinition) bool { return v.Gross })
-		_, err := p.defineVolume(tx, t, d, in, gross)
+		err := p.defineVolume(tx, t, d, in, gross)
 		return err
 	})
 	return append(rcs, resized...), err

@@ -159,7 +159,7 @@ func checkDeletable(w *model.World, s *model.SnapshotDefinition, nodes []string)
 			Ref("RscDfn", s.Definition).Ref("Snapshot", s.Name)
 	}
 	for _, n := range nodes {
-		if to, inProgress := restoring.RestoringReplica(w, s, n); inProgress {
+		if to, inProgress := restoring.ReplicaInProgress(w, s, n); inProgress {
 			return apierror.New(v1.FailInUse, "Cannot delete snapshot '%s' of resource '%s'.", s.Name, s.Definition).
 				Because("resource '%s' is being restored from it on node '%s'", to.Definition, n).
 				Fix("Repeat the command when 'resource list -r %s' shows it as created, or delete that resource first.",

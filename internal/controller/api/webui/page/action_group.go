@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/placement"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -223,7 +223,7 @@ func moveToGroup() Action {
 		Name:   "join-group",
 		Button: "Move to group",
 		Back:   toVolume,
-		Split:  splitBy("volume"),
+		Split:  splitByVolume,
 		Title:  func(v url.Values) string { return "Move " + volumeSubject(v) + " to another group" },
 		Text:   "The settings of the new group apply from then on. Existing replicas are not moved.",
 		Fields: func(f Facts, _ url.Values) []Field { return []Field{hidden("volume"), groupField(f)} },

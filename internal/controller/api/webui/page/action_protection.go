@@ -160,7 +160,7 @@ func toggleSchedule(verb, label, text string) Action {
 		Name:   verb + "-schedule",
 		Button: label + " schedule",
 		Back:   toProtection,
-		Split:  splitBy("volume"),
+		Split:  splitByVolume,
 		Text:   text,
 		Title: func(v url.Values) string {
 			if v.Get("volume") == "" {

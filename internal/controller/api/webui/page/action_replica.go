@@ -3,7 +3,7 @@ package page
 import (
 	"net/url"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/controller/status/alerts"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
@@ -27,7 +27,7 @@ func addReplica() Action {
 		Button: "Add replica",
 		Title:  func(v url.Values) string { return "Add a replica of " + volumeSubject(v) },
 		Back:   toVolume,
-		Split:  splitBy("volume"),
+		Split:  splitByVolume,
 		Text:   "The data is synchronized while the volume remains available.",
 		Fields: func(f Facts, v url.Values) []Field {
 			return []Field{hidden("volume"), {

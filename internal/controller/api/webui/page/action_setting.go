@@ -102,7 +102,7 @@ func setProperty() Action {
 			if v.Get("on") != "volume" {
 				return []url.Values{v}
 			}
-			return splitBy("volume")(v)
+			return splitByVolume(v)
 		},
 		Fields: propertyFields,
 		Call: func(v url.Values) (Call, []FieldError) {

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/controller/domain/replica"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
@@ -127,7 +127,7 @@ func backUp() Action {
 		Button: "Start backup",
 		Title:  func(v url.Values) string { return "Back up " + volumeSubject(v) },
 		Back:   toProtection,
-		Split:  splitBy("volume"),
+		Split:  splitByVolume,
 		Text:   "A snapshot is taken and uploaded. Only the changes since the last backup are transferred.",
 		Fields: func(f Facts, v url.Values) []Field {
 			return withSourceNode(f, v, hidden("volume"), remoteField(f))

@@ -76,7 +76,7 @@ func grow() Action {
 		Button: "Grow volume",
 		Title:  func(v url.Values) string { return "Grow " + volumeSubject(v) },
 		Back:   toVolume,
-		Split:  splitBy("volume"),
+		Split:  splitByVolume,
 		Text:   "The volume remains available. A file system on it must be grown afterwards.",
 		Fields: func(f Facts, v url.Values) []Field {
 			size := Field{Name: "size", Label: "New size", Kind: "size", Help: "For example, 20G or 500M"}
@@ -130,7 +130,7 @@ func deleteVolume() Action {
 		Name:    "delete-volume",
 		Button:  "Delete with all data",
 		Title:   func(v url.Values) string { return "Delete " + volumeSubject(v) },
-		Split:   splitBy("volume"),
+		Split:   splitByVolume,
 		Text:    "All replicas and their data are destroyed. This cannot be undone.",
 		Confirm: confirmDeletion,
 		Back:    func(url.Values) Link { return Link{"Volumes", "/volumes"} },

@@ -6,30 +6,29 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-storage/holdfast/api/v1"
+	v1 "github.com/holdfast-storage/holdfast/api/v1"
 	"github.com/holdfast-storage/holdfast/internal/shared/model"
 )
 
-// splitBy returns a function that divides a form into one form for each distinct value of a field.
-func splitBy(field string) func(url.Values) []url.Values {
-	return func(v url.Values) []url.Values {
-		if len(v[field]) == 0 {
-			return []url.Values{v}
-		}
-		out := make([]url.Values, 0, len(v[field]))
-		seen := map[string]bool{}
-		for _, value := range v[field] {
-			// Skip duplicates, which would be planned once but executed twice.
-			if seen[model.Key(value)] {
-				continue
-			}
-			seen[model.Key(value)] = true
-			form := maps.Clone(v)
-			form[field] = []string{value}
-			out = append(out, form)
-		}
-		return out
+// splitByVolume divides a form into one form for each selected volume.
+func splitByVolume(v url.Values) []url.Values {
+	const field = "volume"
+	if len(v[field]) == 0 {
+		return []url.Values{v}
 	}
+	out := make([]url.Values, 0, len(v[field]))
+	seen := map[string]bool{}
+	for _, value := range v[field] {
+		// Skip duplicates, which would be planned once but executed twice.
+		if seen[model.Key(value)] {
+			continue
+		}
+		seen[model.Key(value)] = true
+		form := maps.Clone(v)
+		form[field] = []string{value}
+		out = append(out, form)
+	}
+	return out
 }
 
 // subjectName returns the name of the object of an action, or the number of objects if there are several.

@@ -3,6 +3,7 @@ package embedded
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -25,7 +26,7 @@ func (b bridge) Enabled(l zapcore.Level) bool {
 
 // With implements zapcore.Core.
 func (b bridge) With(f []zapcore.Field) zapcore.Core {
-	b.fields = append(b.fields[:len(b.fields):len(b.fields)], f...)
+	b.fields = append(slices.Clip(b.fields), f...)
 	return b
 }
 
@@ -44,7 +45,7 @@ func (b bridge) Write(e zapcore.Entry, f []zapcore.Field) error {
 		return nil // the first resolves shortly on a new member; StartEtcd returns the second
 	}
 	enc := zapcore.NewMapObjectEncoder()
-	for _, x := range append(b.fields[:len(b.fields):len(b.fields)], f...) {
+	for _, x := range append(slices.Clip(b.fields), f...) {
 		x.AddTo(enc)
 	}
 	level := slog.LevelDebug

@@ -26,7 +26,7 @@ func (k *kernel) startTarget(a *reactor.Agent) {
 		k.Mkdir(dir + "/acls/" + initiator)
 		k.setCredentials(dir+"/acls/"+initiator, user, password)
 	}
-	for _, portal := range strings.Fields(a.Param("portals")) {
+	for portal := range strings.FieldsSeq(a.Param("portals")) {
 		k.Mkdir(dir + "/np/" + portal)
 	}
 	k.Set(dir+"/enable", "1")
